@@ -94,7 +94,7 @@ func (c *Client) write(verb api.Verb, subresource string, obj Object) error {
 		Subresource: subresource,
 		Namespace:   obj.GetNamespace(),
 		Name:        obj.GetName(),
-		Object:      obj.DeepCopyObject().(api.Object), // the server keeps what it is sent
+		Object:      obj.DeepCopyObject().(api.Object), // copied because the API server retains the request object
 	})
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (c *Client) do(obj Object, request *api.Request) (*api.Response, error) {
 	if !resource.Namespaced {
 		request.Namespace = ""
 	}
-	// client-go makes the same two checks before it sends anything.
+	// client-go validates the namespace and name the same way before it sends a request.
 	if request.Verb != api.List && resource.Namespaced && request.Namespace == "" {
 		return nil, fmt.Errorf("the namespace of a %s may not be empty", resource.GVK.Kind)
 	}
@@ -128,8 +128,8 @@ func (c *Client) do(obj Object, request *api.Request) (*api.Response, error) {
 
 var errNilObject = errors.New("the object is nil")
 
-// builtinResource returns the resource of an object of a built-in kind, or nil for what may be a custom resource. It
-// fails if ksim keeps that kind in another Go type than obj has.
+// builtinResource returns the resource of an object of a built-in kind, or nil if obj may be a custom resource. It
+// fails if obj does not have the Go type that ksim uses for that kind.
 func builtinResource(obj Object) (*api.Resource, error) {
 	if isNil(obj) {
 		return nil, errNilObject

@@ -30,7 +30,7 @@ type Cluster struct {
 
 	mu     sync.Mutex // guards the fields below
 	now    time.Duration
-	busy   bool // a call is using run
+	busy   bool // a method call is in progress and owns the run field
 	closed bool
 }
 
@@ -109,10 +109,10 @@ func (c *Cluster) interrupt(command *runner.Typed) error {
 	return c.await(command, 0)
 }
 
-// Advance lets the virtual time d pass.
+// Advance advances virtual time by d.
 //
-// It fails if d is negative or leads beyond 30 days, and with [ErrClosed] after Close. If a [Controller] panics or ksim
-// has a bug, the error includes the stack, and the simulation cannot continue.
+// It fails if d is negative or would exceed the limit of 30 days, and with [ErrClosed] after Close. If a [Controller]
+// panics or ksim has a bug, the error includes the stack, and the simulation cannot continue.
 func (c *Cluster) Advance(d time.Duration) error {
 	return c.use(func() error {
 		if d < 0 {
@@ -173,7 +173,7 @@ func (c *Cluster) Close() {
 	idle := !c.closed && !c.busy && c.run != nil
 	c.closed = true
 	c.mu.Unlock()
-	if idle { // otherwise release closes the kernel
+	if idle { // If a call is in progress, release closes the kernel when that call returns.
 		c.run.Kernel.Close()
 	}
 }

@@ -53,9 +53,9 @@ type Controller struct {
 }
 
 const (
-	restartDelay      = 10 * time.Second // as for the kubelet: RestartSec in its systemd unit
-	discoveryInterval = 10 * time.Second // how often controller-runtime retries to watch an unknown kind
-	minRequeueAfter   = time.Millisecond // so that a controller cannot keep virtual time from passing
+	restartDelay      = 10 * time.Second // matches RestartSec in the kubelet's systemd unit
+	discoveryInterval = 10 * time.Second // how often controller-runtime retries a watch on an unknown kind
+	minRequeueAfter   = time.Millisecond // prevents a requeue loop from stalling virtual time
 )
 
 func checkControllers(controllers []Controller, cluster *spec.Cluster) error {
@@ -109,7 +109,7 @@ func (c Controller) machineIn(cluster *spec.Cluster) (spec.Machine, bool) {
 	return spec.Machine{}, false
 }
 
-// install starts a checked controller now, after every boot of its machine, and whenever its process has ended.
+// install starts a validated controller, and restarts it whenever its machine boots or its process exits.
 func install(cluster shell.Cluster, c Controller) {
 	machineSpec, _ := c.machineIn(cluster.Spec())
 	machine := cluster.Machine(machineSpec.Name)
@@ -137,7 +137,7 @@ func install(cluster shell.Cluster, c Controller) {
 	}
 }
 
-// controllerProcess is the memory of one process of a Controller. It is lost when the process ends.
+// controllerProcess holds the in-memory state of one process of a Controller. The state is lost when the process exits.
 type controllerProcess struct {
 	Controller
 	process *hardware.Process

@@ -18,7 +18,7 @@ import (
 	"ksim"
 )
 
-// copier keeps a Secret for every ConfigMap.
+// secretController returns a controller that creates a Secret for every ConfigMap.
 func copier() ksim.Controller {
 	return ksim.Controller{
 		Name:    "copier",

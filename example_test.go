@@ -35,7 +35,7 @@ func ExampleRun() {
 	// crashed: machine/worker-1
 }
 
-// Drive a cluster: crash a machine, let time pass, and see what Kubernetes has made of it.
+// This example crashes a machine, advances time, and checks whether Kubernetes has noticed.
 func ExampleStart() {
 	scenario, err := ksim.Load("sandbox", "workers=2")
 	if err != nil {
@@ -76,7 +76,7 @@ func ExampleController() {
 				ObjectMeta: metav1.ObjectMeta{Namespace: key.Name, Name: "welcome"},
 				Data:       map[string]string{"text": "Hello, " + key.Name},
 			})
-			if apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) { // nothing to do, or the Namespace is gone
+			if apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) { // The ConfigMap already exists, or the Namespace was deleted.
 				return 0, nil
 			}
 			return 0, err

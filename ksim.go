@@ -93,13 +93,13 @@ func parse(file scenario.Source, settings []string) (*Scenario, error) {
 type Options struct {
 	// Seed determines every random choice, such as latencies and election timeouts. 0 means the scenario's own seed.
 	Seed uint64
-	// Controllers run inside the simulation, from time zero on.
+	// Controllers are user-supplied controllers that run inside the simulation, starting at time zero.
 	Controllers []Controller
 	// ExecTimeout is the virtual time after which [Cluster.Exec] interrupts a command. 0 means one hour.
 	ExecTimeout time.Duration
 }
 
-// check validates the arguments of Run and Start, and returns the parsed scenario.
+// validateArgs validates the arguments of Run and Start, and returns the parsed scenario.
 func check(s *Scenario, o Options) (*scenario.Scenario, error) {
 	if s == nil || load.Unwrap(s) == nil {
 		return nil, errors.New("no scenario: get one from Load or Parse")

@@ -132,7 +132,7 @@ func (c *expiringContext) Err() error {
 func TestRunStopsWhenItsContextEnds(t *testing.T) {
 	scenario, err := ksim.Load("node-failure")
 	require.NoError(t, err)
-	for _, calls := range []int{0, 1, 30} { // before the run, while the cluster starts, and during the steps
+	for _, calls := range []int{0, 1, 30} { // cancel before the run, during cluster startup, and during the steps
 		_, err := ksim.Run(&expiringContext{t.Context(), calls}, scenario, ksim.Options{})
 		assert.ErrorIs(t, err, context.Canceled)
 	}

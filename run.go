@@ -11,26 +11,26 @@ import (
 // Result is the outcome of [Run]. Its times are virtual and count from time zero: the moment when the cluster is ready
 // and the scenario's manifests are applied.
 type Result struct {
-	Passed   bool          // every expectation held, and every step ended as the scenario says
+	Passed   bool          // every expectation held, and every step had the outcome that the scenario specifies
 	Seed     uint64        // the seed that was used
 	Duration time.Duration // the length of the run
-	Digest   string        // a hash of all events; equal for runs that repeat each other
+	Digest   string        // a hash of all events; identical runs have the same digest
 
-	Steps        []Step        // the steps that began, in order
-	Expectations []Expectation // the scenario's, followed by a failed one for each step that went wrong
-	Traffic      []Traffic     // one for each entry of the scenario's traffic section
-	Events       []Event       // in the order of time, without heartbeats and other routine
+	Steps        []Step        // the steps that were started, in order
+	Expectations []Expectation // the scenario's expectations, followed by a failed entry for each step that failed
+	Traffic      []Traffic     // one summary for each entry in the scenario's traffic section
+	Events       []Event       // events in chronological order, excluding routine ones such as heartbeats
 }
 
 // Step is a step of a scenario that has been run.
 type Step struct {
 	Name    string
 	Command string
-	At      time.Duration // when it began
+	At      time.Duration // when the step started
 	Output
 }
 
-// Output is what a command has printed, and how it ended.
+// Output holds the output and exit status of a command.
 type Output struct {
 	Stdout   string
 	Stderr   string
@@ -42,7 +42,7 @@ type Expectation struct {
 	Name   string
 	Passed bool
 	At     time.Duration // when the verdict was reached
-	Detail string        // the evidence, worded for people
+	Detail string        // human-readable evidence for the verdict
 }
 
 // Traffic summarizes the requests of one simulated client.
@@ -57,14 +57,14 @@ type Traffic struct {
 
 // Event is something that happened in a simulation. It is not an Event object of the Kubernetes API.
 type Event struct {
-	ID        uint64        // increases with time, but has gaps
+	ID        uint64        // event IDs increase over time but are not consecutive
 	Cause     uint64        // the ID of the event that led to this one, or 0
-	At        time.Duration // negative while the cluster was being set up
-	Machine   string        // such as "cp-1"; may be empty
-	Component string        // such as "kube-scheduler"; may be empty
-	Reason    string        // such as "MachineCrashed"
-	Object    string        // such as "pod/default/web-1"
-	Message   string        // worded for people; may change between versions of ksim
+	At        time.Duration // event time; negative for events during cluster setup
+	Machine   string        // machine name, such as "cp-1"; may be empty
+	Component string        // component name, such as "kube-scheduler"; may be empty
+	Reason    string        // machine-readable reason, such as "MachineCrashed"
+	Object    string        // the affected object, such as "pod/default/web-1"
+	Message   string        // human-readable description; may change between versions of ksim
 }
 
 // Run runs a scenario to its end and judges its expectations, as the command "ksim run" does.
@@ -88,7 +88,7 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if err != nil {
 		return nil, err
 	}
-	defer func() { run.Kernel.Close() }() // preparing may replace the kernel
+	defer func() { run.Kernel.Close() }() // prepare may replace run.Kernel, so read the field only on return
 
 	err = prepare(run, o)
 	for err == nil && !run.Ended() {

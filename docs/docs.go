@@ -1,9 +1,10 @@
-// Package docs has the documents of this folder for those who show them elsewhere. Its tests keep all of them true.
+// Package docs embeds the documentation in this directory so that other packages can display it. Its tests check that
+// the documents are up to date.
 package docs
 
 import "embed"
 
-// Files are the documents, in Markdown, and their pictures: play.md, guide/01-cluster.md.
+// Files holds the Markdown documents and their images, such as play.md and guide/01-cluster.md.
 //
 //go:embed *.md *.svg guide/*.md
-var Files embed.FS // never written to
+var Files embed.FS // read-only

@@ -23,7 +23,7 @@ import (
 
 var update = flag.Bool("update", false, "write the generated parts of the documents anew")
 
-// documents are all of them, from this folder.
+// documentPaths returns the paths of all documents, relative to this directory.
 func documents(t *testing.T) []string {
 	t.Helper()
 	here, err := filepath.Glob("*.md")
@@ -33,7 +33,7 @@ func documents(t *testing.T) []string {
 	return slices.Concat([]string{"../README.md", "../CONTRIBUTING.md", "../scenarios/README.md"}, here, below)
 }
 
-// TestDocumentsNameWhatExists: a path in backticks or in a link leads to a file or folder of the project.
+// TestDocumentedPathsExist checks that every path in backticks or in a link exists in the repository.
 func TestDocumentsNameWhatExists(t *testing.T) {
 	for _, document := range documents(t) {
 		text, err := os.ReadFile(document)
@@ -48,13 +48,13 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 
 var exampleBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 
-// TestGuideShowsSoundExamples: what the guide shows of a scenario file can be copied into one.
+// TestGuideExamplesParse checks that the YAML examples in the scenario guide are valid in a scenario file.
 func TestGuideShowsSoundExamples(t *testing.T) {
 	guide, err := os.ReadFile("scenarios.md")
 	require.NoError(t, err)
 	for _, block := range exampleBlock.FindAllStringSubmatch(string(guide), -1) {
 		text := block[1]
-		if strings.HasPrefix(text, "metadata:") { // of a manifest
+		if strings.HasPrefix(text, "metadata:") { // part of a Kubernetes manifest, not of a scenario
 			continue
 		}
 		if !strings.HasPrefix(text, "ksim:") {
@@ -76,7 +76,8 @@ var (
 	ours   = regexp.MustCompile(`^(\./)?(cmd|sim|internal|test|tools|scenarios|docs|\.ci)(/[\w.*-]+)*/?$|^[\w-]+\.(md|mod)$`)
 )
 
-// pathsIn returns what looks like a path of this project: in backticks if it begins like one, in links always.
+// pathsIn returns the repository paths mentioned in text: all local link targets, and backticked words that start like
+// a repository path.
 func pathsIn(text string) []string {
 	text = goBlock.ReplaceAllString(text, "") // A call such as f[T](x) looks like a link.
 	var paths []string
@@ -98,7 +99,8 @@ func TestPathsAreFoundInDocuments(t *testing.T) {
 		pathsIn("see `sim/kernel.go`, `docs/`, `kubectl get`, `nodes`, `web/x`, [facts](fidelity.md#top), [k](https://k8s.io)"))
 }
 
-// TestDocumentsSpeakOfTheProjectAlone: no path of one machine, nothing left to be filled in.
+// TestDocumentsHaveNoLocalPathsOrPlaceholders checks that documents contain no machine-specific paths and no unfinished
+// placeholders.
 func TestDocumentsSpeakOfTheProjectAlone(t *testing.T) {
 	for _, document := range documents(t) {
 		text, err := os.ReadFile(document)
@@ -109,7 +111,7 @@ func TestDocumentsSpeakOfTheProjectAlone(t *testing.T) {
 	}
 }
 
-// component is what a provenance comment says.
+// component holds the parsed fields of one provenance comment.
 type component struct {
 	file, name, source, modelled, left string
 }
@@ -119,7 +121,8 @@ const (
 	end   = "<!-- end -->"
 )
 
-// TestFidelityListsEveryComponent: the table of docs/fidelity.md is what the comments "Models ..." in the source say.
+// TestFidelityListsEveryComponent checks that the table in docs/fidelity.md matches the "Models ..." comments in the
+// source.
 func TestFidelityListsEveryComponent(t *testing.T) {
 	table := fidelityTable(components(t))
 	text, err := os.ReadFile("fidelity.md")
@@ -136,7 +139,7 @@ func TestFidelityListsEveryComponent(t *testing.T) {
 	assert.True(t, want == string(text), "docs/fidelity.md is not what the source says: go test ./docs -update")
 }
 
-// components collects the provenance comments of the simulator, in order of their files.
+// collectComponents returns the simulator's provenance comments, sorted by file.
 func components(t *testing.T) []component {
 	t.Helper()
 	var all []component
@@ -162,8 +165,8 @@ func components(t *testing.T) []component {
 	return all
 }
 
-// provenance reads the paragraphs of a comment that begin with "Models": a name, its source in parentheses, what is
-// modelled, and what is left out.
+// parseProvenance parses the comment paragraphs that begin with "Models" into a name, the upstream source in
+// parentheses, what is modeled, and what is left out.
 func provenance(group *ast.CommentGroup) []component {
 	var all []component
 	for _, paragraph := range strings.Split(group.Text(), "\n\n") {
@@ -211,8 +214,8 @@ func fidelityTable(all []component) string {
 	return b.String() + "\n"
 }
 
-// TestClaimsNameTheirScenarios: the last column of docs/claims.md is what the scenarios' files say, and no scenario
-// names a claim that does not exist.
+// TestClaimsNameTheirScenarios checks that the last column of docs/claims.md matches the scenario files, and that no
+// scenario refers to an unknown claim.
 func TestClaimsNameTheirScenarios(t *testing.T) {
 	shown := map[string][]string{}
 	for _, name := range scenario.Builtins() {
@@ -324,7 +327,8 @@ func TestProvenanceIsRead(t *testing.T) {
 
 var opens = regexp.MustCompile(`ksim (run|learn|shell|drill) ([a-z][a-z-]+)`)
 
-// TestTheCourseFollowsTheGuide: ksim learn has the chapters of the guide, and the scenarios and drills that each names.
+// TestTheCourseFollowsTheGuide checks that "ksim learn" has the same chapters as the guide, with the scenarios and
+// drills that each chapter mentions.
 func TestTheCourseFollowsTheGuide(t *testing.T) {
 	course := scenario.Course()
 	pages, err := filepath.Glob("guide/[0-9]*.md")

@@ -5,7 +5,7 @@ package scenarios
 
 import "embed"
 
-// Files holds a folder of YAML files for each topic, and the folder topologies.
+// Files holds one folder of scenario YAML files per topic, plus the topologies folder.
 //
 //go:embed */*.yaml
 var Files embed.FS

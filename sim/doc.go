@@ -1,14 +1,16 @@
-// Package sim is the kernel of the simulator: virtual time, the event queue, lifetimes, processes, random streams and
-// the trace.
+// Package sim is the kernel of the simulator. It provides virtual time, the event queue, scopes (lifetimes), processes,
+// random streams and the trace.
 //
-// It models nothing of Kubernetes. It gives everything above it one clock, one order and one memory of what happened.
+// It knows nothing about Kubernetes. It gives the packages above it a single clock, a single order of events and a
+// single record of what happened.
 //
-// It leaves out parallelism: one event runs at a time. Simulations that should run side by side take a Kernel each.
+// It has no parallelism: one event runs at a time. To run simulations in parallel, give each its own Kernel.
 //
-// What always holds: events run in the order of (time, sequence of scheduling); nothing reads the wall clock or a
-// global source of randomness; the same seed and the same calls give the same trace, byte for byte; what belongs to a
-// dead Scope never runs again; every trace event has a cause, and causes lead back to the outside world (event 0).
+// The kernel guarantees the following. Events run in order of time, then in the order they were scheduled. Nothing
+// reads the wall clock or a global source of randomness. The same seed and the same calls produce the same trace, byte
+// for byte. Nothing that belongs to a dead Scope runs again. Every trace event has a cause, and the chain of causes
+// leads back to an external action (event 0).
 //
-// It is driven by callbacks (Scope.After) for state machines and by processes (Scope.Go) for whatever waits more than
-// once. Start reading at Kernel.Step, then Scope, then Proc.
+// Use callbacks (Scope.After) for state machines and processes (Scope.Go) for code that blocks more than once. Start
+// reading at Kernel.Step, then Scope, then Proc.
 package sim

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Future is a value that will be there later: one side resolves it once, the other waits.
-// The zero Future is unresolved.
+// Future is a result that becomes available later. The producer resolves it once and consumers wait for it. The zero
+// Future is unresolved.
 type Future[T any] struct {
 	done   bool
 	value  T
 	err    error
-	waiter *Proc   // nearly always the only one
-	others []*Proc // who came after it
+	waiter *Proc   // the first waiting process, and nearly always the only one
+	others []*Proc // any further waiting processes, in arrival order
 	then   []continuation[T]
 }
 
@@ -21,13 +21,13 @@ type continuation[T any] struct {
 	fn    func(T, error)
 }
 
-// NewFuture makes an unresolved future.
+// NewFuture returns an unresolved future.
 func NewFuture[T any]() *Future[T] { return &Future[T]{} }
 
 // Done reports whether the future is resolved.
 func (f *Future[T]) Done() bool { return f.done }
 
-// Resolve sets the outcome and wakes who waits. Only the first call counts.
+// Resolve sets the result and wakes all waiters. Calls after the first have no effect.
 func (f *Future[T]) Resolve(value T, err error) {
 	if f.done {
 		return
@@ -49,8 +49,8 @@ func (f *Future[T]) Resolve(value T, err error) {
 	f.then = nil
 }
 
-// Hand is Resolve for the last thing that a callback does: the process that waits, if it is the only one, goes on
-// within the event that runs.
+// ResolveInline is like Resolve, but a sole waiting process resumes within the current event instead of being queued.
+// It must be the last thing a callback does.
 func (f *Future[T]) Hand(value T, err error) {
 	if f.done || f.waiter == nil || len(f.others) > 0 || len(f.then) > 0 {
 		f.Resolve(value, err)
@@ -64,8 +64,8 @@ func (f *Future[T]) Hand(value T, err error) {
 	p.wakeWithin()
 }
 
-// Await waits at most within (Forever: no limit) for the outcome; ErrTimeout when it did not come, ErrCanceled when the
-// process was canceled before.
+// Await blocks until the future is resolved or the timeout expires (Forever means no timeout). It returns ErrTimeout on
+// timeout and ErrCanceled if the process is canceled first.
 func (f *Future[T]) Await(p *Proc, within time.Duration) (T, error) {
 	if !f.done {
 		if f.waiter == nil && len(f.others) == 0 {
@@ -89,7 +89,8 @@ func (f *Future[T]) Await(p *Proc, within time.Duration) (T, error) {
 	return f.value, f.err
 }
 
-// Then has fn called in scope s with the outcome, at the time when it is there, through the queue.
+// Then schedules fn to run in scope s with the result once the future is resolved. The call always goes through the
+// event queue.
 func (f *Future[T]) Then(s *Scope, fn func(T, error)) {
 	if f.done {
 		s.After(0, "future", func() { fn(f.value, f.err) })
@@ -98,7 +99,7 @@ func (f *Future[T]) Then(s *Scope, fn func(T, error)) {
 	f.then = append(f.then, continuation[T]{s, fn})
 }
 
-// Queue hands values from whoever puts to processes that get, in order.
+// Queue is an unbounded FIFO queue from which processes can receive values, blocking while it is empty.
 type Queue[T any] struct {
 	kernel  *Kernel
 	items   []queued[T]
@@ -110,10 +111,10 @@ type queued[T any] struct {
 	cause EventID
 }
 
-// NewQueue makes an empty queue.
+// NewQueue returns an empty queue.
 func NewQueue[T any](k *Kernel) *Queue[T] { return &Queue[T]{kernel: k} }
 
-// Len returns how many values wait.
+// Len returns the number of queued values.
 func (q *Queue[T]) Len() int { return len(q.items) }
 
 // Put appends a value and wakes the process that has waited longest.
@@ -126,8 +127,8 @@ func (q *Queue[T]) Put(value T) {
 	}
 }
 
-// Get takes the first value, waiting at most within (Forever: no limit) for one; ok is false when none came. The
-// process goes on with the cause that the value was put with.
+// Get removes and returns the first value, waiting up to timeout for one (Forever means no timeout); ok is false if
+// none arrived. The process inherits the trace cause that was current when the value was put.
 func (q *Queue[T]) Get(p *Proc, within time.Duration) (value T, ok bool) {
 	deadline := p.Now().Add(within)
 	for len(q.items) == 0 {
@@ -162,10 +163,10 @@ func (q *Queue[T]) forget(p *Proc) {
 	}
 }
 
-// Signal is a condition that processes wait for and that can come again.
+// Signal is a reusable condition that processes can wait for, similar to sync.Cond.
 type Signal struct{ waiters []*Proc }
 
-// Broadcast wakes all who wait now.
+// Broadcast wakes all processes that are currently waiting.
 func (s *Signal) Broadcast() {
 	for _, p := range s.waiters {
 		p.wake()
@@ -173,7 +174,8 @@ func (s *Signal) Broadcast() {
 	s.waiters = s.waiters[:0]
 }
 
-// Wait waits at most within (Forever: no limit) for the next Broadcast; it reports whether it came.
+// Wait blocks until the next Broadcast or until the timeout expires (Forever means no timeout). It reports whether
+// Broadcast was called.
 func (s *Signal) Wait(p *Proc, within time.Duration) bool {
 	s.waiters = append(s.waiters, p)
 	if p.wait(within) {

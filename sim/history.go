@@ -6,33 +6,33 @@ import (
 	"time"
 )
 
-// history keeps the events of a run as bytes. As objects, hundreds of thousands of them with eight strings each, they
-// would cost the collector more than the state of the cluster. Text that comes again (machines, reasons) is kept once,
-// messages in full. So are the names of objects, most of which are spoken of a few times and then never again; but not
-// those of what repeats all the time.
+// history stores the trace events of a run in encoded form. Kept as structs, hundreds of thousands of events with eight
+// strings each would cost the garbage collector more than the cluster state does. Recurring strings (machines, reasons)
+// are interned. Messages are stored inline, and so are object names, since most objects appear only a few times; only
+// Routine events intern their object names.
 type history struct {
 	chunks []*chunk
 	length int
-	texts  []string // by number, from 1
+	texts  []string // interned strings, indexed by ID minus 1
 	number map[string]uint64
 }
 
-// chunk holds chunkSize events, the last one of a history fewer.
+// chunk holds chunkSize encoded events. The last chunk of a history may hold fewer.
 type chunk struct {
-	ends [chunkSize]uint32 // of each event in data
+	ends [chunkSize]uint32 // end offset of each event in data
 	data []byte
 }
 
 const chunkSize = 512
 
-// detailed is set in the first byte of an event, its level, if it has Details.
+// hasDetailsFlag is set in the first byte of an encoded event (its level) if the event has Details.
 const detailed = 0x80
 
 func (h *history) add(e *Event) {
 	place := h.length % chunkSize
 	if place == 0 {
 		c := &chunk{}
-		if n := len(h.chunks); n > 0 { // as long as the one before, so that it is hardly ever moved
+		if n := len(h.chunks); n > 0 { // Size the new chunk like the previous one, so that it rarely has to grow.
 			c.data = make([]byte, 0, len(h.chunks[n-1].data)*9/8)
 		}
 		h.chunks = append(h.chunks, c)
@@ -64,18 +64,18 @@ func (h *history) add(e *Event) {
 	h.length++
 }
 
-// hash gives the newest chunk to a hash, with a number that goes with it.
+// hashLastChunk writes the given number and the newest chunk to a hash.
 func (h *history) hash(to io.Writer, number uint64) {
 	c := h.chunks[len(h.chunks)-1]
 	ends := binary.LittleEndian.AppendUint64(make([]byte, 0, 8+4*chunkSize), number)
 	for _, end := range c.ends {
 		ends = binary.LittleEndian.AppendUint32(ends, end)
 	}
-	_, _ = to.Write(ends) // a hash takes everything
+	_, _ = to.Write(ends) // writing to a hash never fails
 	_, _ = to.Write(c.data)
 }
 
-// hashTexts gives what the chunks name by number to a hash.
+// hashInterned writes the interned strings to a hash.
 func (h *history) hashTexts(to io.Writer) {
 	for _, text := range h.texts {
 		_, _ = io.WriteString(to, text+"\x00")
@@ -98,26 +98,26 @@ func (h *history) numberOf(text string) uint64 {
 	return n
 }
 
-// level returns the level of the event with that ID, which its first byte tells.
+// level returns the level of the event with the given ID. It decodes only the first byte.
 func (h *history) level(id EventID) Level {
 	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
 	return Level(c.data[c.begin(place)] &^ detailed)
 }
 
-// time returns the time of the event with that ID, which comes after its level.
+// time returns the time of the event with the given ID. It decodes only the field that follows the level.
 func (h *history) time(id EventID) Time {
 	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
 	t, _ := binary.Uvarint(c.data[c.begin(place)+1:])
 	return Time(t)
 }
 
-// at returns the event with that ID.
+// event decodes and returns the event with the given ID.
 func (h *history) at(id EventID) Event {
 	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
 	return h.read(id, string(c.data[c.begin(place):c.ends[place]]))
 }
 
-// appendFrom appends all events from that ID on; those of a chunk share the memory of their messages.
+// appendFrom appends all events from the given ID onward to events. Messages from the same chunk share one allocation.
 func (h *history) appendFrom(id EventID, events []Event) []Event {
 	for id <= EventID(h.length) {
 		c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
@@ -165,7 +165,8 @@ func (h *history) text(number uint64) string {
 	return h.texts[number-1]
 }
 
-// cutName returns the name of an object: by its number if n is odd, else what rest begins with.
+// cutName decodes an object name. If n is odd, n>>1 is the ID of an interned string; otherwise the name is the first
+// n>>1 bytes of rest.
 func (h *history) cutName(n uint64, rest string) (name, after string) {
 	if n&1 == 1 {
 		return h.text(n >> 1), rest
@@ -173,7 +174,7 @@ func (h *history) cutName(n uint64, rest string) (name, after string) {
 	return rest[:n>>1], rest[n>>1:]
 }
 
-// cutUvarint takes the number that text begins with, as written by binary.AppendUvarint.
+// cutUvarint decodes the varint at the start of text, as written by binary.AppendUvarint, and returns the remainder.
 func cutUvarint(text string) (n uint64, rest string) {
 	for i := 0; ; i++ {
 		n |= uint64(text[i]&0x7f) << (7 * i)

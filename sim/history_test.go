@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestHistoryGivesBackWhatWasAdded reads events one by one and all in pieces, beside a plain list.
+// TestHistoryRoundTrip reads events back individually and in batches, and compares them with a plain slice.
 func TestHistoryGivesBackWhatWasAdded(t *testing.T) {
 	text := rapid.SampledFrom([]string{"", "worker-1", "kubelet", "lease/kube-node-lease/worker-1", "\x00\xff", "é"})
 	number := rapid.OneOf(rapid.Int64Range(0, 300), rapid.Int64())
@@ -39,7 +39,7 @@ func TestHistoryGivesBackWhatWasAdded(t *testing.T) {
 	})
 }
 
-// TestNamesOfWhatRepeatsAreKeptOnce has a lease renewed by a thousand heartbeats, and a thousand pods made.
+// TestOnlyRoutineEventsInternObjectNames records 1,000 renewals of one Lease and events for 1,000 different pods.
 func TestNamesOfWhatRepeatsAreKeptOnce(t *testing.T) {
 	var h history
 	for range 1000 {
@@ -52,7 +52,8 @@ func TestNamesOfWhatRepeatsAreKeptOnce(t *testing.T) {
 	require.Equal(t, []string{"kubelet", "lease/kube-node-lease/worker-1"}, slices.Sorted(slices.Values(h.texts)))
 }
 
-// Two traces have the same digest if they agree in every field of every event, whenever it is asked for.
+// Two traces have the same digest only if every field of every event matches. Calling Digest partway through does not
+// affect the result.
 func TestDigestSpeaksForEveryFieldOfEveryEvent(t *testing.T) {
 	const events = 2*chunkSize + 3
 	digest := func(at int, change func(*Event), asked int) string {

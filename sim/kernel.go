@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Kernel owns one simulation: its clock, its queue of events, its processes, its randomness and its trace.
-// It is not safe for concurrent use; two kernels share nothing.
+// Kernel owns one simulation: its clock, event queue, processes, randomness and trace. It is not safe for concurrent
+// use. Separate kernels share no state.
 type Kernel struct {
 	seed       uint64
-	chance     uint64       // the seed of what is drawn from now on
-	idle       []*coroutine // parked between two bodies
-	coroutines []*coroutine // all that were ever made and not stopped
+	chance     uint64       // the seed for random draws; changed by Reseed
+	idle       []*coroutine // coroutines available for reuse by a new process
+	coroutines []*coroutine // every coroutine that was created and has not been stopped
 	root       *Scope
 	streams    map[string]*Stream
 	trace      *Trace
@@ -21,22 +21,22 @@ type Kernel struct {
 	memos      map[any]any
 	closed     bool
 	epoch      time.Time
-	broken     string // a mechanism that a test has switched off
-	swept      uint64 // the step of the last sweep
+	broken     string // name of the mechanism that a test has disabled, if any
+	swept      uint64 // value of steps at the last sweep
 
-	// What every event touches lies together.
+	// The fields below are used by every event and are grouped for cache locality.
 	now     Time
 	seq     uint64
 	steps   uint64
-	cause   EventID // of the event that runs now
-	scope   *Scope  // of the event that runs now, and what it is, for errors
+	cause   EventID // the trace event that caused the current event
+	scope   *Scope  // the scope of the current event; reported in errors together with eventName
 	what    string
 	running *Proc
-	reap    []*Proc // parked processes of killed scopes, to be unwound after the event
+	reap    []*Proc // blocked processes of killed scopes, to be unwound after the current event
 	failure error
-	suspect []*invariant // to be checked after the event
-	free    []*event     // to be used again
-	events  [][]event    // all that were ever made, eventChunk at a time
+	suspect []*invariant // invariants to check after the current event
+	free    []*event     // events available for reuse
+	events  [][]event    // all events ever allocated, in chunks of eventChunkSize
 	queue   queue
 }
 
@@ -48,7 +48,7 @@ type invariant struct {
 	suspect bool
 }
 
-// New makes a kernel at virtual time 0. All its randomness derives from seed.
+// New returns a kernel at virtual time 0. All of its randomness derives from seed.
 func New(seed uint64) *Kernel {
 	k := &Kernel{seed: seed, chance: seed, epoch: epoch, streams: map[string]*Stream{}}
 	k.trace = newTrace()
@@ -59,10 +59,10 @@ func New(seed uint64) *Kernel {
 // Now returns the virtual time.
 func (k *Kernel) Now() Time { return k.now }
 
-// Seed returns the seed that the kernel was made with: identities derive from it.
+// Seed returns the seed that the kernel was created with. Generated identifiers derive from it.
 func (k *Kernel) Seed() uint64 { return k.seed }
 
-// Root returns the scope that everything lives in; it ends with Close.
+// Root returns the ancestor of all scopes. It is killed by Close.
 func (k *Kernel) Root() *Scope { return k.root }
 
 // Trace returns the trace so far.
@@ -71,22 +71,22 @@ func (k *Kernel) Trace() *Trace { return k.trace }
 // Steps returns how many events have run.
 func (k *Kernel) Steps() uint64 { return k.steps }
 
-// Cause returns the trace event that led to what runs now.
+// Cause returns the trace event that caused the currently running code.
 func (k *Kernel) Cause() EventID { return k.cause }
 
-// Because says that what the running callback or process does from here on was caused by id. For a process it holds
-// until its next wait ends; what it waits for then brings its own cause.
+// Because records trace event id as the cause of whatever the current callback or process does next. An id of 0 is
+// ignored. For a process, the cause lasts until its next wait returns, when the event that woke it becomes the cause.
 func (k *Kernel) Because(id EventID) {
 	if id != 0 {
 		k.cause = id
 	}
 }
 
-// Observe calls fn for each trace event from now on. An observer must not touch the simulation.
+// Observe calls fn for every trace event emitted from now on. An observer must not modify the simulation.
 func (k *Kernel) Observe(fn func(Event)) { k.observers = append(k.observers, fn) }
 
-// Invariant has check called after each event in which the function that it returns was: something that check speaks of
-// has changed. What check returns ends the run.
+// Invariant registers check and returns a function to call whenever the state that check inspects has changed. The
+// check then runs after the current event. An error from check ends the run.
 func (k *Kernel) Invariant(name string, check func() error) (changed func()) {
 	i := &invariant{name: name, check: check}
 	return func() {
@@ -108,9 +108,10 @@ func (k *Kernel) checkInvariants() {
 	k.suspect = k.suspect[:0]
 }
 
-// Memo returns what make made for key in this simulation, calling it the first time. It is for memories that save the
-// simulator work (one decoding of the same bytes for everybody) and that nothing simulated could notice: they would be
-// package-level variables if simulations did not run side by side. key should be of a type of the caller's own.
+// Memo returns the value cached under key in this simulation, calling make to create it on first use. It is meant for
+// caches that save the simulator work and are invisible to simulated code, such as decoding the same bytes only once.
+// They would be package-level variables if simulations did not run in parallel. As with context keys, key should be of
+// a type defined by the caller.
 func (k *Kernel) Memo(key any, make func() any) any {
 	value, ok := k.memos[key]
 	if !ok {
@@ -126,9 +127,9 @@ func (k *Kernel) Memo(key any, make func() any) any {
 // NextAt returns when the next event is due; ok is false when there is none.
 func (k *Kernel) NextAt() (at Time, ok bool) { return k.queue.first() }
 
-// Step takes one event from the queue and runs it, then the invariants; an event of a dead scope is dropped, one of a
-// frozen scope put aside. It reports whether there may be more, and an error if a process or callback
-// panicked or an invariant broke; after an error the kernel must not be stepped further.
+// Step runs the next event and then checks the invariants. An event of a dead scope is dropped, and an event of a
+// frozen scope is deferred. Step reports whether more events may remain. It returns an error if a process or callback
+// panicked or an invariant was violated; the kernel must not be stepped after an error.
 func (k *Kernel) Step() (more bool, err error) {
 	if k.failure != nil {
 		return false, k.failure
@@ -138,7 +139,7 @@ func (k *Kernel) Step() (more bool, err error) {
 	}
 	ran := false
 	defer func() {
-		if !ran { // recover alone would cost a tenth of a short event
+		if !ran { // calling recover unconditionally would add 10% to a short event
 			err = k.caught(recover())
 		}
 	}()
@@ -161,7 +162,7 @@ func (k *Kernel) RunUntil(t Time) (err error) {
 	return k.failure
 }
 
-// caught makes what was recovered, if anything, the kernel's failure, and returns the failure.
+// recordPanic records the recovered value v, if not nil, as the kernel's failure. It returns the kernel's failure.
 func (k *Kernel) caught(v any) error {
 	if v != nil {
 		where := k.scope.Path() + " (" + k.what + ")"
@@ -170,7 +171,7 @@ func (k *Kernel) caught(v any) error {
 	return k.failure
 }
 
-// step does Step's work; a panic passes through it.
+// step implements Step without recovering from panics.
 func (k *Kernel) step() {
 	due := k.queue.pop()
 	e := k.event(due.n)
@@ -198,7 +199,7 @@ func (k *Kernel) step() {
 	}
 }
 
-// Close kills everything and gives back the memory of all processes. The trace stays readable.
+// Close kills all scopes and frees all processes. The trace remains readable.
 func (k *Kernel) Close() {
 	if k.closed {
 		return
@@ -218,7 +219,7 @@ func (k *Kernel) advance(t Time) {
 	}
 }
 
-// schedule queues an event; the caller has checked that the scope is alive.
+// schedule queues an event. The caller must have checked that the scope is alive.
 func (k *Kernel) schedule(s *Scope, at Time, what string, run Runner) Timer {
 	if len(k.free) == 0 {
 		k.makeEvents()
@@ -245,10 +246,11 @@ func (k *Kernel) makeEvents() {
 	k.queue.places = append(k.queue.places, make([]place, eventChunk)...)
 }
 
-// sweep drops the callbacks of the timers of dead scopes. Such a timer may not be due for months, and its callback
-// would keep all the memory of its process until then. Sweeps are so far apart that each step pays little for them.
+// sweep drops the callbacks of timers that belong to dead scopes. Such a timer may not be due for months, and until
+// then its callback would keep its process's memory alive. Sweeps are infrequent, so the amortized cost per step is
+// small.
 func (k *Kernel) sweep() {
-	const stepsPerEvent = 64 // chosen
+	const stepsPerEvent = 64 // A heuristic: keeps the amortized cost of sweeping low.
 	if k.steps-k.swept < uint64(stepsPerEvent*eventChunk*len(k.events)) {
 		return
 	}
@@ -262,14 +264,14 @@ func (k *Kernel) sweep() {
 	}
 }
 
-// release makes e free for another use; timers that still name it notice by the generation.
+// release recycles e. Timers that still refer to it detect this by the changed generation.
 func (k *Kernel) release(e *event) {
 	e.gen++
 	e.scope, e.run = nil, nil
 	k.free = append(k.free, e)
 }
 
-// requeue puts back what was due while a scope was frozen, in the order in which it was due.
+// requeue reschedules the events that came due while a scope was frozen, keeping their original order.
 func (k *Kernel) requeue(due []queueItem) {
 	slices.SortFunc(due, func(a, b queueItem) int {
 		if a.before(&b) {
@@ -283,10 +285,11 @@ func (k *Kernel) requeue(due []queueItem) {
 	}
 }
 
-// Panic is the error of Step when simulated code panicked: a defect of the simulator, never an outcome of the model.
+// Panic is the error that Step returns when simulated code panics. It always indicates a bug in the simulator, never a
+// simulated failure.
 type Panic struct {
 	Value any
-	Where string // scope path and process or event
+	Where string // the scope path and the name of the process or event
 	At    Time
 	Seed  uint64
 	Stack []byte
@@ -296,7 +299,8 @@ func (p *Panic) Error() string {
 	return fmt.Sprintf("panic in %s at %s (seed %d): %v\n%s", p.Where, p.At, p.Seed, p.Value, p.Stack)
 }
 
-// Assert panics with the formatted message unless cond holds. It states what a programmer relies on.
+// Assert panics with the formatted message unless cond is true. Use it for conditions that only a programming error can
+// violate.
 func Assert(cond bool, format string, args ...any) {
 	if !cond {
 		panic(fmt.Sprintf(format, args...))

@@ -81,7 +81,7 @@ func TestKillEndsTimersProcessesAndChildren(t *testing.T) {
 	component.After(time.Second, "late", func() { got = append(got, "must not run") })
 	component.Go("loop", func(p *Proc) {
 		defer func() {
-			// Defers run when a process is unwound, but a dead scope takes nothing.
+			// Deferred calls run when a process is unwound, but a dead scope ignores new timers and trace events.
 			component.After(0, "from a defer", func() { got = append(got, "must not run") })
 			require.Zero(t, component.Emit(Event{Reason: "FromTheDead"}))
 			got = append(got, "unwound")
@@ -100,8 +100,8 @@ func TestKillEndsTimersProcessesAndChildren(t *testing.T) {
 	require.Zero(t, k.trace.Len())
 }
 
-// stop() called from inside its own body would silently abandon the coroutine; a process that kills its own scope
-// must be unwound at its next wait instead, and its coroutine be usable again.
+// Calling a coroutine's stop function from inside it would silently abandon it. A process that kills its own scope must
+// instead be unwound at its next wait, and its coroutine must remain reusable.
 func TestProcessThatKillsItsOwnScopeIsUnwoundAtItsNextWait(t *testing.T) {
 	k := newKernel(t)
 	own := k.Root().Child("self")
@@ -274,7 +274,7 @@ func TestCauseTravelsThroughTimersFuturesAndQueues(t *testing.T) {
 	require.Equal(t, []string{"1<-0 Fault", "2<-1 FromQueue", "3<-0 Other", "4<-3 FromFuture", "5<-3 AfterSleep"}, got)
 }
 
-// That something works again has no cause of its own: it goes back to what ended that which had gone wrong.
+// A recovery has no direct cause. It is attributed to the event that ended the original fault.
 func TestEndOfALossIsFoundAlongItsCauses(t *testing.T) {
 	k := newKernel(t)
 	s := k.Root()
@@ -305,7 +305,8 @@ func TestStreamsAreIndependentAndRepeatable(t *testing.T) {
 	}
 }
 
-// workload runs many processes that wait, wake and kill each other at random, and returns the digest of what happened.
+// runRandomWorkload runs many processes that sleep, wake each other and kill themselves at random. It returns the trace
+// digest.
 func workload(seed uint64, observe bool) string {
 	k := New(seed)
 	defer k.Close()
@@ -381,7 +382,7 @@ func BenchmarkEvent(b *testing.B) {
 			k.Root().After(time.Millisecond, "tick", next)
 		}
 	}
-	for i := range 100 { // a queue of ordinary depth
+	for i := range 100 { // fill the queue to a typical depth
 		k.Root().After(time.Hour+time.Duration(i), "later", func() {})
 	}
 	next()

@@ -1,9 +1,9 @@
 package sim
 
-// Break switches a mechanism off, so that a test can show which scenario notices. Its name is the one that the
-// mechanism's own code passes to Broken; "" switches nothing off.
+// Break disables the named mechanism, so that a test can show that some scenario depends on it. The name is the one
+// that the mechanism's code passes to Broken; "" disables nothing.
 func (k *Kernel) Break(mechanism string) { k.broken = mechanism }
 
-// Broken reports whether a test has switched a mechanism off. Nothing else ever does. Each name that is passed here
+// Broken reports whether a test has disabled the named mechanism. Only tests disable mechanisms. Every name passed here
 // needs an entry in test/scenarios/mechanisms_test.go.
 func (k *Kernel) Broken(mechanism string) bool { return k.broken == mechanism }

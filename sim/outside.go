@@ -1,7 +1,7 @@
 package sim
 
-// Outside runs fn, between two events, as an act of the outside world: what it emits and schedules has no cause
-// inside the simulation. It is for whoever drives a run: steps of a scenario, a person at the prompt.
+// RunExternal runs fn between two events as an external action: whatever fn emits or schedules has no cause inside the
+// simulation. It is for code that drives a run, such as scenario steps and interactive commands.
 func (k *Kernel) Outside(fn func()) {
 	was := k.cause
 	k.cause = 0

@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// Proc is a simulated thread of control: a coroutine that reads as ordinary sequential code and waits in virtual time.
-// Only code that is handed a *Proc can wait.
+// Proc is a simulated thread: a coroutine that is written as ordinary sequential code and blocks in virtual time. Only
+// code that has a *Proc can block.
 type Proc struct {
 	scope      *Scope
 	name       string
 	task       Task
 	co         *coroutine
 	next, prev *Proc
-	waiting    bool // parked, and nothing has woken it yet
+	waiting    bool // the process is blocked and has not been woken yet
 	timedOut   bool
 	killed     bool
 	canceled   bool
@@ -24,21 +24,21 @@ type Proc struct {
 	timer      Timer
 }
 
-// Task is what a process can run instead of a closure.
+// Task is the body of a process, as an alternative to a closure.
 type Task interface{ Run(p *Proc) }
 
-// body is a closure as a Task; the conversion allocates nothing.
+// taskFunc adapts a function to the Task interface without allocating.
 type body func(*Proc)
 
 func (fn body) Run(p *Proc) { fn(p) }
 
-// ErrTimeout is what a wait returns when its deadline passed.
+// ErrTimeout is returned by a wait whose deadline has passed.
 var ErrTimeout = errors.New("context deadline exceeded")
 
-// ErrCanceled is what a wait returns to a process that was canceled.
+// ErrCanceled is returned by a wait when the process has been canceled.
 var ErrCanceled = errors.New("context canceled")
 
-// errKilled unwinds a process whose scope is dead.
+// errKilled is the panic value that unwinds a process whose scope is dead.
 var errKilled = errors.New("process killed")
 
 type procList struct{ first, last *Proc }
@@ -67,17 +67,17 @@ func (l *procList) remove(p *Proc) {
 	p.next, p.prev = nil, nil
 }
 
-// coroutine runs one body after another, so that a short process does not pay for making one.
+// coroutine runs one process after another, so that short-lived processes avoid the cost of creating a coroutine.
 type coroutine struct {
 	kernel *Kernel
 	proc   *Proc
-	own    *Proc // memory for the process of Begin, which nobody knows once it has ended
+	own    *Proc // reusable Proc for GoInline, which exposes no reference that outlives the process
 	yield  func(struct{}) bool
 	next   func() (struct{}, bool)
 	stop   func()
 }
 
-// Go starts a process in the scope; fn begins at the current time, after what is already due.
+// Go starts a process in the scope. fn starts at the current time, after any events that are already due.
 func (s *Scope) Go(name string, fn func(p *Proc)) *Proc { return s.goRun(name, body(fn)) }
 
 func (s *Scope) goRun(name string, task Task) *Proc {
@@ -91,11 +91,11 @@ func (s *Scope) goRun(name string, task Task) *Proc {
 	return p
 }
 
-// Begin is Go for the last thing that a callback does: fn begins within the event that runs, so that a process
-// which never waits costs no event. From a process, and in a frozen scope, it is Go.
+// GoInline is like Go, but fn starts within the current event, so a process that never blocks needs no event of its
+// own. It must be the last thing a callback does. When called from a process or on a frozen scope, it behaves like Go.
 func (s *Scope) Begin(name string, fn func(p *Proc)) { s.BeginRun(name, body(fn)) }
 
-// BeginRun is Begin for a Task; it allocates nothing.
+// GoTaskInline is like GoInline but takes a Task. It does not allocate.
 func (s *Scope) BeginRun(name string, task Task) {
 	k := s.kernel
 	if k.running != nil || !s.alive || s.frozen > 0 {
@@ -113,20 +113,20 @@ func (s *Scope) BeginRun(name string, task Task) {
 	p.within()
 }
 
-// Scope returns the scope that the process lives in.
+// Scope returns the scope that the process belongs to.
 func (p *Proc) Scope() *Scope { return p.scope }
 
-// Kernel returns the kernel.
+// Kernel returns the kernel that runs the process.
 func (p *Proc) Kernel() *Kernel { return p.scope.kernel }
 
 // Now returns the virtual time.
 func (p *Proc) Now() Time { return p.scope.kernel.now }
 
-// Ended reports whether the body has returned or was unwound.
+// Ended reports whether the process has returned or has been unwound.
 func (p *Proc) Ended() bool { return p.ended }
 
-// Cancel ends what the process waits for, as canceling a Go context does: this wait and all later ones return at
-// once, as if their time were over, and Future.Await with ErrCanceled.
+// Cancel interrupts the process, like canceling a Go context. The current wait and all later waits return immediately
+// as if they had timed out; Future.Await returns ErrCanceled.
 func (p *Proc) Cancel() {
 	p.canceled = true
 	p.wake()
@@ -135,20 +135,20 @@ func (p *Proc) Cancel() {
 // Canceled reports whether Cancel was called.
 func (p *Proc) Canceled() bool { return p.canceled }
 
-// Because is Kernel.Because.
+// Because sets the trace cause of what the process does next. See Kernel.Because.
 func (p *Proc) Because(id EventID) { p.scope.kernel.Because(id) }
 
-// Sleep waits for d.
+// Sleep blocks the process for d of virtual time.
 func (p *Proc) Sleep(d time.Duration) { p.wait(max(d, 0)) }
 
-// wait parks the process until wake is called or within has passed (Forever: no limit); it reports whether it was
-// woken.
+// wait blocks the process until wake is called or the timeout expires (Forever means no timeout). It reports whether
+// the process was woken.
 func (p *Proc) wait(within time.Duration) (woken bool) {
 	k := p.scope.kernel
 	if !p.scope.alive {
 		panic(errKilled)
 	}
-	if k.running != p { // Assert would make its arguments each time
+	if k.running != p { // not Assert, which would allocate its arguments on every call
 		panic(fmt.Sprintf("process %s waits while %v runs", p.name, k.running))
 	}
 	if p.canceled {
@@ -168,8 +168,7 @@ func (p *Proc) wait(within time.Duration) (woken bool) {
 	return !p.timedOut && !p.canceled
 }
 
-// wake lets a waiting process go on at the current time, through the queue. Waking one that is not waiting does
-// nothing.
+// wake schedules a blocked process to resume at the current time. It does nothing if the process is not blocked.
 func (p *Proc) wake() {
 	if !p.waiting || p.ended || !p.scope.alive {
 		return
@@ -180,8 +179,8 @@ func (p *Proc) wake() {
 	k.schedule(p.scope, k.now, p.name, (*resumption)(p))
 }
 
-// wakeWithin is wake for the last thing that a callback does: the process goes on within the event that runs. Woken by
-// another process, and in a frozen scope, it goes on through the queue.
+// wakeInline is like wake, but the process resumes within the current event. It must be the last thing a callback does.
+// When called from another process or for a frozen scope, it behaves like wake.
 func (p *Proc) wakeWithin() {
 	if !p.waiting || p.ended || !p.scope.alive {
 		return
@@ -195,7 +194,7 @@ func (p *Proc) wakeWithin() {
 	p.within()
 }
 
-// within lets the process go on as part of the event that runs, which keeps its own cause.
+// resumeInline runs the process as part of the current event and then restores that event's cause.
 func (p *Proc) within() {
 	k := p.scope.kernel
 	cause := k.cause
@@ -203,17 +202,17 @@ func (p *Proc) within() {
 	k.cause = cause
 }
 
-// resumption is a process as what an event runs.
+// procRunner adapts a Proc to the Runner interface, so that an event can resume it.
 type resumption Proc
 
-// Run lets the process go on until it parks or ends.
+// Run resumes the process until it blocks or exits.
 func (r *resumption) Run() {
 	p := (*Proc)(r)
 	k := p.scope.kernel
 	if p.ended {
 		return
 	}
-	if p.waiting { // nobody woke it: its deadline passed
+	if p.waiting { // The process was not woken, so its timeout has expired.
 		p.waiting, p.timedOut = false, true
 	}
 	if p.co == nil {
@@ -248,12 +247,13 @@ func (k *Kernel) coroutine() *coroutine {
 	return c
 }
 
-// busyCoroutines is how many coroutines begin with a large stack. chosen: a small cluster has about so many, and each
-// of them serves a request sooner or later; the thousands of a large cluster would waste memory.
+// largeStackCoroutines is the number of coroutines that start with a large stack. A heuristic: a small cluster has
+// about this many, and each eventually serves a request. Large stacks for the thousands in a large cluster would waste
+// memory.
 const busyCoroutines = 128
 
-// growStack makes the stack as large as a request needs it. Go copies a stack frame by frame whenever it doubles, so
-// that costs least while the stack is empty.
+// growStack grows the stack to the size needed to serve a request. Go copies a stack frame by frame each time it
+// doubles, so growing is cheapest while the stack is empty.
 //
 //go:noinline
 func growStack(i int) byte {
@@ -261,8 +261,8 @@ func growStack(i int) byte {
 	return frame[i]
 }
 
-// runBody runs the body of the coroutine's process to its end, catching what it panics with: a panic that crossed
-// iter.Pull would reach Step without its stack.
+// runBody runs the coroutine's process to completion and recovers any panic. A panic that propagated through iter.Pull
+// would reach Step without its stack trace.
 func (c *coroutine) runBody() {
 	p, k := c.proc, c.kernel
 	defer func() {
@@ -274,7 +274,7 @@ func (c *coroutine) runBody() {
 		p.co = nil
 		c.proc = nil
 		p.task = nil
-		if !p.scope.alive { // those who are to be unwound have it on their list
+		if !p.scope.alive { // The Proc may still be in Kernel.toReap, so it cannot be reused.
 			c.own = nil
 		}
 		p.scope.procs.remove(p)
@@ -297,7 +297,7 @@ func (k *Kernel) reapKilled() {
 			continue
 		}
 		p.killed = true
-		if p.co == nil { // it never began
+		if p.co == nil { // the process never started
 			p.ended = true
 			p.scope.procs.remove(p)
 			continue
@@ -309,7 +309,7 @@ func (k *Kernel) reapKilled() {
 	}
 }
 
-// String names the process for errors.
+// String describes the process for error messages.
 func (p *Proc) String() string {
 	if p == nil {
 		return "no process"

@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// Runner is what an event can run instead of a closure; an object that schedules itself again and again implements it
-// so that scheduling allocates nothing.
+// Runner is the action of an event, as an alternative to a closure. Objects that reschedule themselves often implement
+// it to avoid allocating.
 type Runner interface{ Run() }
 
-// callback is a closure as a Runner; the conversion allocates nothing.
+// callback adapts a function to the Runner interface without allocating.
 type callback func()
 
 func (fn callback) Run() { fn() }
 
-// event is what is to run. Events are recycled: a Timer names one together with its generation, the queue by number. It
-// fills one line of a processor's cache.
+// event is a scheduled action. Events are recycled, so a Timer refers to one by pointer and generation; the queue
+// refers to it by index. An event fills exactly one CPU cache line.
 type event struct {
 	gen   uint64
 	n     int32
@@ -25,60 +25,61 @@ type event struct {
 	run   Runner
 }
 
-// queueItem is an event with when it is due. It has no pointer: a queue of pointers would have the collector told of
-// every move in the heap.
+// queueItem is an event index and its due time. It contains no pointers, so moving items in the heap needs no GC write
+// barriers.
 type queueItem struct {
 	at  Time
 	seq uint64
-	n   int32 // of the event
+	n   int32 // index of the event in Kernel.events
 }
 
 func (a *queueItem) before(b *queueItem) bool { return a.at < b.at || a.at == b.at && a.seq < b.seq }
 
-// place is where an event is that is to run.
+// queuePosition is the location of a scheduled event in the queue.
 type place struct {
-	slot  int32 // of the wheels, or one of the constants below
-	index int32 // in the slot
+	slot  int32 // slot number across all wheels, or inHeap or stashed
+	index int32 // index within the slot
 }
 
 const (
-	inHeap  = -1 // somewhere: it moves with every other event
-	stashed = -2 // due, but its scope is frozen
+	inHeap  = -1 // in the heap; the index is not tracked because it changes too often
+	stashed = -2 // the event is due, but its scope is frozen
 )
 
-// queue holds events in the order of (at, seq). What is due soon lies in a heap; everything later lies unsorted in
-// wheels of ever coarser slots, and comes to the heap when its time comes near. Most timers are time-outs that are
-// stopped long before, so they are never sorted at all, and the heap stays as small as what is on the wires.
+// queue holds events ordered by (at, seq). Events due soon are in a heap. Later events are kept unsorted in
+// hierarchical timing wheels and move to the heap as their time approaches. Most timers are timeouts that are stopped
+// long before they fire, so they are never sorted, and the heap holds little more than the messages in flight.
 type queue struct {
-	near   []queueItem // a 4-ary heap of what is due in the slot of base or before
+	near   []queueItem // 4-ary heap of the events due in or before the slot that contains base
 	base   Time
 	length int
-	places []place // by number of the event
+	places []place // indexed by event index
 	wheels [wheelCount]wheel
 }
 
 const (
 	slotBits   = 6
 	slotCount  = 1 << slotBits
-	finest     = 22 // a slot of the first wheel is 2^22 ns, about 4 ms
+	finest     = 22 // a slot of the first wheel spans 2^22 ns, about 4 ms
 	wheelCount = (63 - finest + slotBits - 1) / slotBits
 )
 
-// wheel holds events whose time agrees with base in all bits above the wheel's own, by the wheel's bits; those are
-// above the bits of base. Events in a slot are not in order.
+// wheel is one level of the timing wheel. It holds the events whose due time matches queue.base in all bits above this
+// level's bit range, and exceeds it within that range. The bits in the range select the slot. Events within a slot are
+// unordered.
 type wheel struct {
-	occupied uint64 // a bit a slot
+	occupied uint64 // bitmap of the non-empty slots
 	slots    [slotCount][]queueItem
-	spare    [][]queueItem // the memory of slots whose time has come
+	spare    [][]queueItem // backing arrays of drained slots, kept for reuse
 }
 
-// push adds an event that is not in the queue.
+// push adds an event that is not yet in the queue.
 func (q *queue) push(item queueItem) {
 	q.length++
 	q.put(item)
 }
 
-// put puts an item into the heap, or into the wheel of the highest bit in which its time differs from base.
+// put inserts an item into the heap, or into the wheel that covers the highest bit in which its time differs from base.
 func (q *queue) put(item queueItem) {
 	if item.at>>finest <= q.base>>finest {
 		q.places[item.n].slot = inHeap
@@ -97,7 +98,7 @@ func (q *queue) put(item queueItem) {
 	w.occupied |= 1 << i
 }
 
-// first returns when the first event is due; ok is false when there is none.
+// nextTime returns when the earliest event is due; ok is false if the queue is empty.
 func (q *queue) first() (at Time, ok bool) {
 	if len(q.near) == 0 {
 		if q.length == 0 {
@@ -108,7 +109,7 @@ func (q *queue) first() (at Time, ok bool) {
 	return q.near[0].at, true
 }
 
-// pop takes the first event, which must be there.
+// pop removes and returns the earliest event. The queue must not be empty.
 func (q *queue) pop() queueItem {
 	if len(q.near) == 0 {
 		q.advance()
@@ -123,7 +124,7 @@ func (q *queue) pop() queueItem {
 	return top
 }
 
-// advance moves base to the first slot that holds anything until the heap does.
+// advance moves base to the next occupied slot and redistributes its events, repeating until the heap is not empty.
 func (q *queue) advance() {
 	for n := 0; len(q.near) == 0; n++ {
 		w := &q.wheels[n]
@@ -135,7 +136,7 @@ func (q *queue) advance() {
 		width := finest + n*slotBits
 		q.base = (q.base>>(width+slotBits)<<slotBits | Time(i)) << width
 		items := w.slots[i]
-		w.slots[i], w.spare = nil, append(w.spare, items[:0]) // what it holds now goes to the heap or to finer wheels
+		w.slots[i], w.spare = nil, append(w.spare, items[:0]) // the slot's events move to the heap or to finer wheels
 		for _, item := range items {
 			q.put(item)
 		}
@@ -143,7 +144,7 @@ func (q *queue) advance() {
 	}
 }
 
-// remove takes an event, which must be in the queue, out of it.
+// remove removes the event with index n, which must be in the queue.
 func (q *queue) remove(n int32) {
 	q.length--
 	at := q.places[n]
@@ -173,8 +174,8 @@ func (q *queue) removeNear(i int) {
 	}
 }
 
-// up moves an item, meant for place i of the heap, towards the root; it reports whether it moved. The heap is written
-// by hand because container/heap boxes every item.
+// siftUp places item at heap index i and moves it toward the root as needed. It reports whether the item moved. The
+// heap is hand-written because container/heap boxes every item.
 func (q *queue) up(i int, item queueItem) bool {
 	start := i
 	for i > 0 {

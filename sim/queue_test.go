@@ -8,12 +8,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestQueueRunsInOrderOfTimeThenScheduling drives the queue with random pushes, pops and removals, of times near and
-// far, beside a sorted list.
+// TestQueueOrdersByTimeThenSequence applies random pushes, pops and removals with near and distant due times, and
+// compares the queue with a sorted slice.
 func TestQueueRunsInOrderOfTimeThenScheduling(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q queue
-		var model []queueItem // sorted
+		var model []queueItem // the expected contents, in sorted order
 		now := Time(0)
 		t.Repeat(map[string]func(*rapid.T){
 			"push": func(t *rapid.T) {
@@ -60,7 +60,7 @@ func order(a, b queueItem) int {
 	return 1
 }
 
-// requireSound checks what the queue relies on between two calls.
+// requireQueueInvariants checks the invariants that the queue maintains between calls.
 func requireSound(t *rapid.T, q *queue, length int) {
 	require.Equal(t, length, q.length)
 	found := len(q.near)

@@ -7,18 +7,18 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Stream is a source of randomness of its own: draws from it do not shift those of any other.
+// Stream is an independent source of random numbers. Drawing from it does not affect any other stream.
 type Stream struct {
 	*rand.Rand
 	source *rand.PCG
 }
 
-// Rand returns the stream of that name, always the same one. Name one per subsystem and machine ("kubelet/worker-1"),
-// so that a draw added in one place does not change what happens in another.
+// Rand returns the random stream with the given name, creating it on first use. Use one stream per subsystem and
+// machine ("kubelet/worker-1"), so that adding a draw in one place does not change behavior elsewhere.
 func (k *Kernel) Rand(name string) *Stream {
 	s := k.streams[name]
 	if s == nil {
-		// One piece of memory: a machine's stream is in no cache when it is drawn from.
+		// Use a single allocation, because a machine's stream is rarely in the CPU cache when it is used.
 		of := &struct {
 			stream Stream
 			rand   rand.Rand
@@ -32,19 +32,19 @@ func (k *Kernel) Rand(name string) *Stream {
 	return s
 }
 
-// Reseed has all that is drawn from now on derive from another seed. What exists keeps its identity, see Seed.
+// Reseed makes all future random draws derive from a new seed. Generated identifiers are not affected; see Seed.
 func (k *Kernel) Reseed(seed uint64) {
 	k.chance = seed
-	for name, s := range k.streams { // any order: each by itself
+	for name, s := range k.streams { // any order: each stream is reseeded independently
 		s.source.Seed(seed, xxhash.Sum64String(name))
 	}
 }
 
-// Chance returns the seed that draws derive from now: that of the kernel, or of the last Reseed. It is for those who
-// compute their draws.
+// DrawSeed returns the seed that random draws currently derive from: the kernel's seed, or that of the last Reseed. It
+// is for callers that compute pseudo-random values themselves.
 func (k *Kernel) Chance() uint64 { return k.chance }
 
-// Between draws a duration in [low, high], uniformly.
+// Between returns a uniformly distributed random duration in [low, high].
 func (s *Stream) Between(low, high time.Duration) time.Duration {
 	if high <= low {
 		return low
@@ -52,11 +52,11 @@ func (s *Stream) Between(low, high time.Duration) time.Duration {
 	return low + time.Duration(s.Int64N(int64(high-low)+1))
 }
 
-// Jitter draws d x [1, 1 + perMille/1000], as wait.Jitter does with a factor of perMille/1000 (apimachinery
-// pkg/util/wait/backoff.go).
+// Jitter returns d multiplied by a random factor in [1, 1 + perMille/1000], like wait.Jitter with a factor of
+// perMille/1000 (apimachinery pkg/util/wait/backoff.go).
 func (s *Stream) Jitter(d time.Duration, perMille int64) time.Duration {
 	return d + time.Duration(s.Int64N(int64(d)/1000*perMille+1))
 }
 
-// Chance draws true in perMillion of a million cases.
+// Chance returns true with probability perMillion/1,000,000.
 func (s *Stream) Chance(perMillion int64) bool { return s.Int64N(1_000_000) < perMillion }

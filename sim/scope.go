@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Scope is a lifetime: of a machine between two boots, of an operating-system process on it, of a component inside
-// that. Timers and processes belong to a scope and end with it. Killing a scope kills all scopes below it.
+// Scope represents a lifetime, such as one boot of a machine, an operating system process, or a component within that
+// process. Timers and processes belong to a scope and end with it. Killing a scope kills all of its descendants.
 type Scope struct {
 	kernel     *Kernel
-	frozen     int32 // how many of itself and its ancestors are frozen
+	frozen     int32 // number of frozen scopes among this scope and its ancestors
 	alive      bool
 	selfFrozen bool
 
@@ -18,7 +18,7 @@ type Scope struct {
 	machine   string
 	component string
 	killedBy  string
-	stash     []queueItem // due while frozen
+	stash     []queueItem // events that came due while the scope was frozen
 	procs     procList
 	hooks     []*killHook
 
@@ -28,8 +28,8 @@ type Scope struct {
 
 type killHook struct{ fn func() }
 
-// Child makes a scope that ends with s at the latest. Its trace labels are those of s.
-// A child of a dead scope is born dead.
+// Child returns a new scope that is killed when s is killed, if not earlier. It inherits the trace labels of s. The
+// child of a dead scope starts out dead.
 func (s *Scope) Child(name string) *Scope {
 	c := &Scope{kernel: s.kernel, parent: s, name: name, machine: s.machine, component: s.component,
 		alive: s.alive, frozen: s.frozen}
@@ -46,8 +46,8 @@ func (s *Scope) Child(name string) *Scope {
 	return c
 }
 
-// Label sets what trace events of this scope, and of scopes made below it later, name as their machine and component.
-// An empty string leaves a label as it is. It returns s.
+// Label sets the machine and component recorded in trace events of this scope and of children created later. An empty
+// string leaves that label unchanged. It returns s.
 func (s *Scope) Label(machine, component string) *Scope {
 	if machine != "" {
 		s.machine = machine
@@ -70,13 +70,13 @@ func (s *Scope) Rand(stream string) *Stream { return s.kernel.Rand(stream) }
 // Alive reports whether the scope has not been killed.
 func (s *Scope) Alive() bool { return s.alive }
 
-// KilledBy returns why the scope was killed, "" while it lives or when it died with one above it.
+// KilledBy returns the reason passed to Kill. It returns "" if the scope is alive or was killed along with an ancestor.
 func (s *Scope) KilledBy() string { return s.killedBy }
 
-// Frozen reports whether the scope, or one above it, is frozen.
+// Frozen reports whether the scope or any of its ancestors is frozen.
 func (s *Scope) Frozen() bool { return s.frozen > 0 }
 
-// Path names the scope from the root, as in worker-1/kubelet.
+// Path returns the scope's path from the root, such as worker-1/kubelet.
 func (s *Scope) Path() string {
 	if s.parent == nil {
 		return s.name
@@ -87,8 +87,8 @@ func (s *Scope) Path() string {
 	return s.name
 }
 
-// After has fn run after d of virtual time, unless the scope dies or the timer is stopped before; what names it for
-// errors.
+// After schedules fn to run after d of virtual time, unless the scope is killed or the timer is stopped first. The name
+// identifies the event in error messages.
 func (s *Scope) After(d time.Duration, what string, fn func()) Timer {
 	if !s.alive {
 		return Timer{}
@@ -96,7 +96,7 @@ func (s *Scope) After(d time.Duration, what string, fn func()) Timer {
 	return s.kernel.schedule(s, s.kernel.now.Add(d), what, callback(fn))
 }
 
-// AfterRun is After for a Runner; it allocates nothing.
+// AfterRun is like After but takes a Runner. It does not allocate.
 func (s *Scope) AfterRun(d time.Duration, what string, r Runner) Timer {
 	if !s.alive {
 		return Timer{}
@@ -104,19 +104,19 @@ func (s *Scope) AfterRun(d time.Duration, what string, r Runner) Timer {
 	return s.kernel.schedule(s, s.kernel.now.Add(d), what, r)
 }
 
-// AtRun is AfterRun for an instant; one that has passed means now.
+// AtRun is like AfterRun but takes an absolute time. A time in the past means now.
 func (s *Scope) AtRun(t Time, what string, r Runner) Timer {
 	return s.AfterRun(t.Sub(s.kernel.now), what, r)
 }
 
-// At is After for an instant; one that has passed means now.
+// At is like After but takes an absolute time. A time in the past means now.
 func (s *Scope) At(t Time, what string, fn func()) Timer {
 	return s.After(t.Sub(s.kernel.now), what, fn)
 }
 
-// OnKill has fn called when the scope is killed, after everything in it has been marked dead, last hook first.
-// It is for what the world around notices of a death: the operating system resets the connections of a process.
-// The function returned takes the hook off again.
+// OnKill registers fn to be called when the scope is killed, after all of its descendants have been marked dead. Hooks
+// run in reverse order of registration. Use it for externally visible effects, such as the operating system resetting a
+// dead process's connections. The returned function unregisters the hook.
 func (s *Scope) OnKill(fn func()) (remove func()) {
 	h := &killHook{fn}
 	s.hooks = append(s.hooks, h)
@@ -128,8 +128,8 @@ func (s *Scope) OnKill(fn func()) (remove func()) {
 	}
 }
 
-// Kill ends the scope and all below it between two steps: nothing of theirs runs again. Processes parked in them are
-// unwound after the current event (their defers run, and see a dead scope). Killing a dead scope does nothing.
+// Kill terminates the scope and its descendants; none of their timers or processes run again. Blocked processes are
+// unwound after the current event (their deferred calls run and see a dead scope). Killing a dead scope does nothing.
 func (s *Scope) Kill(why string) {
 	if !s.alive {
 		return
@@ -165,8 +165,8 @@ func (s *Scope) unlink(parent *Scope) {
 	s.nextSibling, s.prevSibling = nil, nil
 }
 
-// markDead marks s and all below it dead, collects them (children before parents) and hands their processes to the
-// reaper.
+// markDead marks s and its descendants dead, appends them to dead (children before parents) and queues their processes
+// for unwinding.
 func (s *Scope) markDead(dead *[]*Scope) {
 	s.alive = false
 	for c := s.firstChild; c != nil; c = c.nextSibling {
@@ -183,7 +183,8 @@ func (s *Scope) markDead(dead *[]*Scope) {
 	*dead = append(*dead, s)
 }
 
-// Freeze stops the scope and all below it, as SIGSTOP stops a process: what falls due waits until Thaw.
+// Freeze suspends the scope and its descendants, as SIGSTOP suspends a process. Events that come due are held until
+// Thaw.
 func (s *Scope) Freeze() {
 	if !s.selfFrozen && s.alive {
 		s.selfFrozen = true
@@ -191,7 +192,7 @@ func (s *Scope) Freeze() {
 	}
 }
 
-// Thaw ends Freeze: what fell due meanwhile runs now, in the order in which it was due.
+// Thaw undoes Freeze. Events that came due in the meantime run now, in their original order.
 func (s *Scope) Thaw() {
 	if !s.selfFrozen || !s.alive {
 		return
@@ -220,7 +221,7 @@ func (s *Scope) unstash(due *[]queueItem) {
 	}
 }
 
-// Timer is a handle on something that After scheduled. The zero Timer is one that has ended.
+// Timer is a handle to an event scheduled with After. The zero Timer is not pending.
 type Timer struct {
 	e   *event
 	gen uint64
@@ -229,7 +230,7 @@ type Timer struct {
 // Pending reports whether the timer has neither run nor been stopped.
 func (t Timer) Pending() bool { return t.e != nil && t.e.gen == t.gen }
 
-// Stop keeps the timer from running; it reports whether it was still pending.
+// Stop prevents the timer from firing. It reports whether the timer was still pending.
 func (t Timer) Stop() bool {
 	if !t.Pending() {
 		return false

@@ -1,14 +1,14 @@
 package sim
 
-// Spares keeps values that are over and gives them out again: what comes and goes with every request would otherwise be
-// most of what the garbage collector has to do. Whoever gives one back must be the last who knows it. The zero Spares
-// is empty.
+// FreeList recycles values to reduce garbage collection, which per-request objects would otherwise dominate. A value
+// may be put back only when nothing else refers to it. The zero FreeList is empty and ready to use.
 type Spares[T any] struct{ values []*T }
 
-// chosen: more than that many at a time are the exception of a burst, and leave with it.
+// maxFreeListLen limits the size of a FreeList. A heuristic: more values are needed only during bursts, and the excess
+// is left to the garbage collector.
 const maxSpares = 1 << 10
 
-// Take returns a zero value.
+// Get returns a pointer to a zero value, reusing a recycled one if possible.
 func (s *Spares[T]) Take() *T {
 	n := len(s.values)
 	if n == 0 {
@@ -19,7 +19,7 @@ func (s *Spares[T]) Take() *T {
 	return value
 }
 
-// Give takes a value back.
+// Put zeroes a value and keeps it for reuse.
 func (s *Spares[T]) Give(value *T) {
 	if len(s.values) < maxSpares {
 		var zero T

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// Time is virtual time: nanoseconds since the kernel was made.
+// Time is virtual time, in nanoseconds since the kernel was created.
 type Time int64
 
-// Forever stands for "no deadline" wherever a wait takes a duration.
+// Forever means "no timeout" wherever a wait takes a duration.
 const Forever time.Duration = -1
 
 // Add returns t + d.
@@ -17,10 +17,10 @@ func (t Time) Add(d time.Duration) Time { return t + Time(d) }
 // Sub returns the duration from u to t.
 func (t Time) Sub(u Time) time.Duration { return time.Duration(t - u) }
 
-// Duration returns the time since the kernel was made.
+// Duration returns the time elapsed since the kernel was created.
 func (t Time) Duration() time.Duration { return time.Duration(t) }
 
-// String writes the time as minutes, seconds and milliseconds, as in 1:02.500.
+// String formats the time as minutes, seconds and milliseconds, as in 1:02.500.
 func (t Time) String() string {
 	sign := ""
 	if t < 0 {
@@ -30,11 +30,12 @@ func (t Time) String() string {
 	return fmt.Sprintf("%s%d:%02d.%03d", sign, milli/60000, milli/1000%60, milli%1000)
 }
 
-// epoch is what clocks show at virtual time 0, unless Dated says otherwise. chosen: a round date in the life of v1.36.
+// epoch is the default wall-clock time at virtual time 0; see SetEpoch. It is an arbitrary round date for a v1.36
+// cluster.
 var epoch = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// Dated sets what clocks show at virtual time 0. Call it before anything runs.
+// SetEpoch sets the wall-clock time at virtual time 0. Call it before running any events.
 func (k *Kernel) Dated(at time.Time) { k.epoch = at.UTC() }
 
-// Wall returns what a clock without skew shows at virtual time t.
+// Wall returns the wall-clock time at virtual time t, without any clock skew.
 func (k *Kernel) Wall(t Time) time.Time { return k.epoch.Add(t.Duration()) }

@@ -9,86 +9,88 @@ import (
 	"time"
 )
 
-// EventID is the place of an event in the trace, from 1. 0 is the outside world.
+// EventID is the 1-based position of an event in the trace. As a cause, 0 means an action from outside the simulation.
 type EventID uint64
 
-// Level says for whom an event is.
+// Level classifies a trace event by how much it matters to the reader.
 type Level uint8
 
 const (
-	// Detail is for whoever asks for everything: reconciliations, writes of no consequence.
+	// Detail events appear only in verbose output: reconciliations and minor writes.
 	Detail Level = iota
-	// Routine is what repeats all the time and means that all is well: heartbeats, lease renewals.
+	// Routine events recur constantly in a healthy cluster: heartbeats and Lease renewals.
 	Routine
-	// Story is what a reader of the run wants to be told.
+	// Story events are the significant events shown in the report of a run.
 	Story
-	// Fault is an act of the outside world: a step, a fault, a command.
+	// Fault events are external actions: scenario steps, injected faults and commands.
 	Fault
 )
 
-// Event is one entry of the trace: what happened to an object, and why. Reports decide by the typed fields alone.
-// Message is only for display: no program may search it, cut it or read numbers from it.
+// Event is one entry of the trace: what happened to an object, and why. Reports must rely on the structured fields
+// only. Message is for display; code must not search or parse it.
 type Event struct {
 	Seq       EventID
 	T         Time
 	Cause     EventID // the event that led to this one
 	Level     Level
-	Machine   string // where it happened, "" outside
-	Component string // who did it, by its process name: kube-controller-manager
-	Reason    string // CamelCase, Kubernetes' own where it has one
+	Machine   string // the machine where the event happened, or "" if none
+	Component string // name of the process that acted, such as kube-controller-manager
+	Reason    string // in CamelCase; the Kubernetes Event reason where one exists
 	Object    string // kind/name or kind/namespace/name
-	Message   string // one sentence for people; often what the real component says
-	// A wait that ends with this event: from Since, for Wait, because Setting says so ("node-monitor-grace-period").
+	Message   string // one human-readable sentence, often the real component's message
+	// Since, Wait and Setting describe a delay that ends with this event: the event that started it, its duration, and
+	// the setting that determines it (such as "node-monitor-grace-period").
 	Since   EventID
 	Wait    time.Duration
 	Setting string
-	// Related is a second object that the event speaks of: the node of a Scheduled pod, the pod of a SuccessfulCreate.
+	// Related is a second object involved in the event, such as the node for Scheduled or the pod for SuccessfulCreate.
 	Related string
 	Details
 }
 
-// Details are what one kind of event has to say beyond the fields that all have. These events have them, by Reason:
+// Details holds the event fields whose meaning depends on the Reason:
 //
-//	Step, Command          Name: the command as it was typed; of a step, all its lines
-//	Created, Updated ...   Name: the subresource that was written to: status, eviction
-//	NodeNotReady           How: "" no heartbeat came, OlderHeartbeats: those that came bear older times than before,
-//	                       Reported: its kubelet says so; in an event of the kubelet's own, Message is why
-//	PodsMarkedNotReady     Count: pods of the node that no longer count as ready
+//	Step, Command          Name: the command as typed; for a step, all of its lines
+//	Created, Updated ...   Name: the subresource that was written, such as status or eviction
+//	NodeNotReady           How: "" (no heartbeat arrived), OlderHeartbeats (heartbeat timestamps went backward),
+//	                       Reported (by the kubelet); in the kubelet's own event, Message gives the reason
+//	PodsMarkedNotReady     Count: the number of the node's pods that were marked not ready
 //	TaintAdded             Name: key:effect
-//	TaintRemoved           Name: key:effect; How: NodeReady, NewController, AllNotReady: why a NoExecute taint went
-//	TaintManagerEviction   Name: the taint's key; How: Cancelled: the pod stays
-//	LeaderElection         How: Acquired: nobody had held the lock, Released: its holder had given it up, Expired: its
-//	                       holder was silent, Again: it held it before, NotRenewed: the leader could not reach the
-//	                       lock, Overtaken: another has it. Related: the machine that this is about; Name: the
-//	                       machine of the other one
-//	ZoneStateChanged       Name: the zone; How: its state; Count of Of nodes are not ready
-//	ContainerDied          Name: the container; Count: its exit status; How: more of it, if known: OOMKilled
+//	TaintRemoved           Name: key:effect; How: why a NoExecute taint was removed (NodeReady, NewController,
+//	                       AllNotReady)
+//	TaintManagerEviction   Name: the taint's key; How: Cancelled if the pod is no longer to be evicted
+//	LeaderElection         How: Acquired (the Lease had no holder), Released (the holder gave it up), Expired (the
+//	                       holder stopped renewing), Again (the same holder reacquired it), NotRenewed (the leader
+//	                       could not reach the Lease), Overtaken (another candidate holds it). Related: the
+//	                       candidate's machine; Name: the other candidate's machine
+//	ZoneStateChanged       Name: the zone; How: its state; Count of Total nodes are not ready
+//	ContainerDied          Name: the container; Count: its exit status; How: the cause if known, such as OOMKilled
 //	Unhealthy              Name: the container; How: Liveness, Readiness, Startup
-//	ServerDown, ServerUp   Count of Of servers take new connections; How: ConnectionFailed, TunnelBroken where no
-//	                       health check says so, FailsOpen: none is left, and all get connections; Name: proxies,
-//	                       if each node has one
-//	EvictionRefused        Related: the budget; Count of Of pods that it wants healthy are
-//	PodGone                Wait: how much longer than the pod's grace period it took, by its machine's clock
+//	ServerDown, ServerUp   Count of Total servers accept new connections; How: ConnectionFailed or TunnelBroken
+//	                       (detected without a health check), FailsOpen (all are down, so all get connections);
+//	                       Name: proxies, if each node has its own
+//	EvictionRefused        Related: the PDB; Count pods are healthy of the Total that it requires
+//	PodGone                Wait: how far termination overran the pod's grace period, by its machine's clock
 //	BecameLeader           Count: the term
-//	MemberFailed           Name: the file that is missing, if that is why
-//	FailedScheduling       Name: why no node fits, without what preemption would do; "" after an error
+//	MemberFailed           Name: the missing file, if that is the cause
+//	FailedScheduling       Name: why no node fits, without the preemption details; "" after an error
 type Details struct {
-	How       string // CamelCase: in which of several ways it came about
-	Name      string // what it names that is no object
+	How       string // the variant of the Reason, in CamelCase
+	Name      string // a name that is not an API object, such as a container or taint
 	Count, Of int64
 }
 
-// Trace is the memory of a run: all events in order and a running digest over them.
+// Trace is the record of a run: all events in order, and a running digest of them.
 type Trace struct {
 	history history
-	flat    []Event             // what Events has put together
-	hash    hash.Cloner         // of the history's full chunks
-	steps   uint64              // of the kernel, at the newest event
-	writes  []writes            // of revisions that follow each other; a restored etcd may go on a billion higher
-	ends    map[EventID]EventID // of what an event took away: the event that gave it back
+	flat    []Event             // the events decoded so far by Events
+	hash    hash.Cloner         // hash of the history's full chunks
+	steps   uint64              // the kernel's step count when the newest event was emitted
+	writes  []writes            // sorted ranges of revisions; restoring etcd may bump the revision by a billion
+	ends    map[EventID]EventID // maps an event that caused an outage to the event that ended it
 }
 
-// writes are the events of the writes that made etcd's revisions from first on.
+// writeRange holds the trace events of the writes that created consecutive etcd revisions, starting at revision first.
 type writes struct {
 	first int64
 	ids   []EventID
@@ -111,8 +113,8 @@ func (t *Trace) Events() []Event {
 	return t.flat
 }
 
-// Told returns the events of the story, faults among them, and those with which their waits began, in order: a small
-// part of a large run's.
+// StoryEvents returns, in order, the events of level Story or Fault and the events that their Since fields refer to. In
+// a large run this is a small fraction of the trace.
 func (t *Trace) Told() []Event {
 	var ids []EventID
 	for id := EventID(1); id <= EventID(t.Len()); id++ {
@@ -132,14 +134,13 @@ func (t *Trace) Told() []Event {
 	return events
 }
 
-// Event returns the event with that ID, from 1 to Len.
+// Event returns the event with the given ID, which must be between 1 and Len.
 func (t *Trace) Event(id EventID) Event { return t.history.at(id) }
 
-// TimeOf is Event(id).T, for less.
+// TimeOf is a cheaper equivalent of Event(id).T.
 func (t *Trace) TimeOf(id EventID) Time { return t.history.time(id) }
 
-// Digest returns the SHA-256, in hex, over every field of every event so far, and over how many events the kernel has
-// run.
+// Digest returns the hex-encoded SHA-256 of every field of every event so far and of the kernel's step count.
 func (t *Trace) Digest() string {
 	h, err := t.hash.Clone()
 	Assert(err == nil, "SHA-256 cannot be copied: %v", err)
@@ -150,9 +151,9 @@ func (t *Trace) Digest() string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// Wrote records that event id was the write that made that revision of etcd's store.
+// RecordWrite records that event id is the write that created the given etcd revision.
 func (t *Trace) Wrote(revision int64, id EventID) {
-	const gap = 1 << 10 // revisions that are left out and still take memory
+	const gap = 1 << 10 // the number of skipped revisions that a range may be padded with
 	w := t.writesAround(revision, gap)
 	if w == nil {
 		t.writes = append(t.writes, writes{first: revision})
@@ -165,8 +166,8 @@ func (t *Trace) Wrote(revision int64, id EventID) {
 	w.ids[revision-w.first] = id
 }
 
-// WriteOf returns the event of the write that made that revision, 0 if there is none. It carries causes across the API:
-// who acts on an object because of what it read says Because(WriteOf(its resourceVersion)).
+// WriteOf returns the event of the write that created the given revision, or 0 if there is none. It propagates causes
+// through the API: a component that reacts to an object calls Because(WriteOf(resourceVersion)).
 func (t *Trace) WriteOf(revision int64) EventID {
 	if w := t.writesAround(revision, 0); w != nil {
 		return w.ids[revision-w.first]
@@ -174,10 +175,10 @@ func (t *Trace) WriteOf(revision int64) EventID {
 	return 0
 }
 
-// writesAround returns the writes that a revision is among, or follows after fewer than gap others; nil if there are
-// none.
+// findWriteRange returns the range that contains revision or that ends fewer than gap revisions before it, or nil if
+// there is none.
 func (t *Trace) writesAround(revision, gap int64) *writes {
-	for i := len(t.writes) - 1; i >= 0; i-- { // most often it is among the newest
+	for i := len(t.writes) - 1; i >= 0; i-- { // search backward, since most lookups are for recent revisions
 		if w := &t.writes[i]; revision >= w.first {
 			if revision < w.first+int64(len(w.ids))+gap {
 				return w
@@ -188,7 +189,7 @@ func (t *Trace) writesAround(revision, gap int64) *writes {
 	return nil
 }
 
-// Ended records that the event by restored what the event lost had taken away.
+// RecordRecovery records that the outage caused by the event lost was ended by the event by.
 func (t *Trace) Ended(lost, by EventID) {
 	if t.ends == nil {
 		t.ends = map[EventID]EventID{}
@@ -196,9 +197,9 @@ func (t *Trace) Ended(lost, by EventID) {
 	t.ends[lost] = by
 }
 
-// EndOf returns the event that ended the trouble which the given event belongs to. It follows the event's causes to the
-// first one whose effect has ended. A recovery is explained in this way, since it has no cause of its own. 0: nothing
-// is known.
+// RecoveryOf returns the event that ended the outage that the given event is part of, or 0 if unknown. It follows the
+// chain of causes to the first event with a recorded recovery. This is used to explain recoveries, which have no direct
+// cause of their own.
 func (t *Trace) EndOf(id EventID) EventID {
 	for id != 0 {
 		if end := t.ends[id]; end != 0 {
@@ -213,8 +214,8 @@ func (t *Trace) EndOf(id EventID) EventID {
 	return 0
 }
 
-// Emit adds an event to the trace, with the time, the current cause unless one is given, and the scope's labels unless
-// given; it returns the event's ID. A dead scope emits nothing.
+// Emit adds an event to the trace and returns its ID. It sets the time, and defaults the cause to the current cause and
+// the machine and component to the scope's labels. A dead scope emits nothing and returns 0.
 func (s *Scope) Emit(e Event) EventID {
 	if !s.alive {
 		return 0

@@ -24,7 +24,7 @@ func TestProcessBegunByACallbackCostsNoEventWhereItNeverWaits(t *testing.T) {
 	require.Equal(t, uint64(1), k.Steps())
 }
 
-// waits is a Task.
+// countingTask is a Task that yields once and counts its completed runs.
 type waits struct{ times int }
 
 func (w *waits) Run(p *Proc) {

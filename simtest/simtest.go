@@ -31,35 +31,35 @@ import (
 	"ksim/sim/shell"
 )
 
-// Options say which cluster to start.
+// Options configure the cluster that Start starts.
 type Options struct {
-	// Scenario is a name or a path, as for [ksim.Load], and may end with a time to begin at: "quorum-loss@2m". Its steps
-	// happen while the test runs, and its expectations are judged when the test ends. The default is "sandbox", which has
-	// three control plane nodes and three workers.
+	// Scenario is a name or a path, as for [ksim.Load], and may end with a start time, as in "quorum-loss@2m". Its steps
+	// run during the test, and its expectations are checked when the test ends. The default is "sandbox", which has three
+	// control plane nodes and three workers.
 	Scenario string
 	Set      []string // settings as for [ksim.Load], such as "workers=6"
 	Seed     uint64   // as in [ksim.Options]; 0 means the scenario's own seed
-	// Speed is the number of virtual seconds in a real one; 0 means 1. With OnDemand, time passes only while a client or a
-	// command waits, as at --speed 0.
+	// Speed is the number of virtual seconds per real second; 0 means 1. With OnDemand, time passes only while a client
+	// or a command is waiting, as with --speed 0.
 	Speed float64
-	Save  string // a file for the session, which ksim run replays; "": none
+	Save  string // file to save the session to, for replay with ksim run; "" to not save it
 }
 
-// OnDemand is a value for Options.Speed.
+// OnDemand is the value of Options.Speed at which time passes only while a client or a command is waiting.
 const OnDemand = -1
 
-// Cluster is a running cluster.
+// Cluster is a simulated cluster that is running for a test.
 type Cluster struct {
-	Kubeconfig string   // the path of the file; it has a context for each API server, named as its machine
-	Env        []string // NAME=value: KUBECONFIG, USE_EXISTING_CLUSTER, and the variables of etcdctl
+	Kubeconfig string   // path of the kubeconfig file, which has a context for each API server, named after its machine
+	Env        []string // environment variables as NAME=value: KUBECONFIG, USE_EXISTING_CLUSTER, and those for etcdctl
 	t          testing.TB
 	server     *serve.Server
 	session    *session.Session
-	typed      chan func() (ended bool) // has the command that runs, or is about to
-	stopped    chan struct{}            // is closed when no more time passes
+	typed      chan func() (ended bool) // passes the next command to the simulation goroutine, which polls it until it has ended
+	stopped    chan struct{}            // closed when the simulation has stopped
 }
 
-// Start starts a cluster, which ends with the test. If it cannot be started, the test fails at once.
+// Start starts a cluster that is shut down when the test ends. If it cannot be started, the test fails immediately.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, typed: make(chan func() bool, 1), stopped: make(chan struct{})}
@@ -88,7 +88,7 @@ func Start(t testing.TB, o Options) *Cluster {
 		})
 		if err := c.server.Expired(); err != nil {
 			t.Error(err)
-			c.server.Close() // or clients would wait for their answers for ever
+			c.server.Close() // otherwise clients would wait forever for their responses
 		}
 	}()
 	t.Cleanup(func() {
@@ -99,7 +99,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// openSession loads the scenario, and runs it up to the time that its link names.
+// openSession loads the scenario and runs it up to the start time in o.Scenario.
 func openSession(o Options) (*session.Session, error) {
 	moment, err := session.ParseMoment(cmp.Or(o.Scenario, "sandbox"))
 	if err != nil {
@@ -111,8 +111,8 @@ func openSession(o Options) (*session.Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Clients compare the times in objects with their own clock, so a cluster that runs in real time gets the real date.
-	// A scenario that sets the clock or replays recorded clients keeps its own.
+	// Clients compare object timestamps with their own clock, so a cluster that runs in real time gets the real date. A
+	// scenario that sets the clock or replays recorded clients keeps its own.
 	if parsed := load.Unwrap(loaded); o.Speed >= 0 && parsed.Cluster.Clock.IsZero() && parsed.Messages == nil {
 		options.Set = append(options.Set, "clock="+time.Now().Add(-options.At).UTC().Format(time.RFC3339))
 		loaded, err = ksim.Load(options.Word, options.Set...)
@@ -143,7 +143,8 @@ func (c *Cluster) end(save string) {
 	}
 }
 
-// Setenv sets Env for this process until the test ends, so that envtest and programs find the cluster by themselves.
+// Setenv sets the variables in Env for this process until the test ends, so that envtest and other programs find the
+// cluster automatically.
 func (c *Cluster) Setenv() {
 	for _, variable := range c.Env {
 		name, value, _ := strings.Cut(variable, "=")
@@ -151,8 +152,8 @@ func (c *Cluster) Setenv() {
 	}
 }
 
-// Run types a command of the simulation, such as "fault crash cp-1" or "wait 5m", waits until it has ended, and returns
-// its output. If its exit status is not 0, the test fails. The scenario's steps go on beside it.
+// Run runs a shell command in the simulation, such as "fault crash cp-1" or "wait 5m", waits for it to finish, and
+// returns its output. The test fails if the exit status is not 0. The scenario's steps continue in the meantime.
 func (c *Cluster) Run(command string) string {
 	c.t.Helper()
 	var out bytes.Buffer

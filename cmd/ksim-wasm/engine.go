@@ -1,10 +1,10 @@
 //go:build js
 
-// Command engine is ksim in a browser. It runs in a worker of the page (see internal/ui/site/worker.js), which sends it
-// what the reader does, and gets the lines of the cockpit to show. Messages are JSON, in both directions: request and
-// reply say what they hold.
+// Command engine is ksim compiled for the browser. It runs in a web worker (see internal/ui/site/worker.js), which
+// forwards user input to it and receives the terminal UI lines to display. Messages in both directions are JSON; see
+// request and reply.
 //
-// It leaves out how things look: that is the page's part.
+// Styling is left to the page.
 package main
 
 import (
@@ -27,45 +27,45 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// request is what the page asks. One field is set, but for those that say more about Open.
+// request is a message from the page. Exactly one field is set, apart from the fields that qualify Open.
 type request struct {
-	Open    string            `json:"open"`    // the scenario or the moment to show from now on: quorum-loss@7:12?seed=3
-	Student string            `json:"student"` // whose drill it is
-	Exam    string            `json:"exam"`    // that the drill belongs to
-	Files   map[string]string `json:"files"`   // texts that Open may name, by file
-	Watched bool              `json:"watched"` // the drill is only shown
-	Key     string            `json:"key"`     // as the cockpit calls it: esc, ctrl-c, $
-	Text    string            `json:"text"`    // typed or pasted at once
-	Run     string            `json:"run"`     // a command to run, whatever is on the screen
+	Open    string            `json:"open"`    // scenario or moment to open, such as quorum-loss@7:12?seed=3
+	Student string            `json:"student"` // ID of the student doing the drill
+	Exam    string            `json:"exam"`    // name of the exam that the drill belongs to
+	Files   map[string]string `json:"files"`   // contents of the files that Open may refer to, by file name
+	Watched bool              `json:"watched"` // show the drill as a demonstration instead of starting it
+	Key     string            `json:"key"`     // key name as used by the terminal UI: esc, ctrl-c, $
+	Text    string            `json:"text"`    // text that was typed or pasted in one piece
+	Run     string            `json:"run"`     // a command to run, regardless of the current view
 	Mouse   *mouse            `json:"mouse"`
-	Size    [2]int            `json:"size"`    // columns and lines to draw
-	Film    string            `json:"film"`    // a moment whose run is wanted as data
-	Cluster string            `json:"cluster"` // what kubectl get -o yaml has printed of a real one
-	Lose    string            `json:"lose"`    // a part of that which is lost in a copy: zone/a
+	Size    [2]int            `json:"size"`    // screen size in columns and lines
+	Film    string            `json:"film"`    // a moment whose run should be returned as playback data
+	Cluster string            `json:"cluster"` // dump of a real cluster, as printed by kubectl get -o yaml
+	Lose    string            `json:"lose"`    // part of the dumped cluster whose failure to simulate, such as zone/a
 }
 
 type mouse struct {
 	X     int    `json:"x"`
 	Y     int    `json:"y"`
-	Wheel string `json:"wheel"` // up, down; "": a click
+	Wheel string `json:"wheel"` // "up" or "down"; empty for a click
 }
 
-// reply is what the page is told. Fields that are not set have not changed.
+// reply is a message to the page. Unset fields are unchanged.
 type reply struct {
-	Ready  bool             `json:"ready,omitempty"`  // requests are read from now on
-	Lines  map[int][][2]any `json:"lines,omitempty"`  // that have changed, in pieces: tone and text
-	Link   string           `json:"link,omitempty"`   // of what is shown
-	Typed  string           `json:"typed,omitempty"`  // in a drill so far, as ksim grade takes it
-	Grade  *grade           `json:"grade,omitempty"`  // of the drill, once it is graded
-	Copied string           `json:"copied,omitempty"` // for the clipboard
-	Left   bool             `json:"left,omitempty"`   // the reader has quit
-	Wrong  string           `json:"wrong,omitempty"`  // why a request failed
-	Of     string           `json:"of,omitempty"`     // the moment of the film
+	Ready  bool             `json:"ready,omitempty"`  // the engine now accepts requests
+	Lines  map[int][][2]any `json:"lines,omitempty"`  // changed screen lines by row, each as a list of [tone, text] pairs
+	Link   string           `json:"link,omitempty"`   // link to the moment currently shown
+	Typed  string           `json:"typed,omitempty"`  // the drill session so far, in the format that ksim grade reads
+	Grade  *grade           `json:"grade,omitempty"`  // the drill's grade, once it is available
+	Copied string           `json:"copied,omitempty"` // text to copy to the clipboard
+	Left   bool             `json:"left,omitempty"`   // the user has quit
+	Wrong  string           `json:"wrong,omitempty"`  // error message of a failed request
+	Of     string           `json:"of,omitempty"`     // the moment that Film was requested for
 	Film   *pages.Film      `json:"film,omitempty"`
-	Digest string           `json:"digest,omitempty"` // of its run
+	Digest string           `json:"digest,omitempty"` // digest of the run that Film shows
 
-	Cluster *about       `json:"cluster,omitempty"` // that was read
-	Case    *whatif.Case `json:"case,omitempty"`    // what the loss does
+	Cluster *about       `json:"cluster,omitempty"` // summary of the cluster dump that was read
+	Case    *whatif.Case `json:"case,omitempty"`    // result of the simulated failure
 }
 
 type grade struct {
@@ -73,24 +73,24 @@ type grade struct {
 	Max   int `json:"max"`
 }
 
-// about says what a real cluster has.
+// clusterSummary summarizes the dump of a real cluster.
 type about struct {
 	Nodes       int      `json:"nodes"`
 	Pods        int      `json:"pods"`
-	Losses      []string `json:"losses"` // that can be tried, the largest first
+	Losses      []string `json:"losses"` // failures that can be simulated, largest first
 	NotModelled []string `json:"notModelled"`
 }
 
 func post(r reply) {
 	text, err := json.Marshal(r)
 	if err != nil {
-		panic(err) // it has nothing that JSON has not
+		panic(err) // A reply contains only types that JSON can encode.
 	}
 	js.Global().Call("postMessage", string(text))
 }
 
 func main() {
-	const most = 1024 // requests that wait. chosen: nobody types so much while a frame is drawn
+	const most = 1024 // queue capacity. A heuristic: more input than anyone types during one frame.
 	requests := make(chan request, most)
 	js.Global().Set("onmessage", js.FuncOf(func(_ js.Value, args []js.Value) any {
 		var r request
@@ -100,7 +100,7 @@ func main() {
 		}
 		select {
 		case requests <- r:
-		default: // more than anybody means
+		default: // The queue is full; drop the request.
 		}
 		return nil
 	}))
@@ -114,19 +114,19 @@ func main() {
 	}
 }
 
-// engine shows one session after another.
+// engine handles the page's requests and displays one session at a time.
 type engine struct {
 	requests chan request
 	size     [2]int
-	next     request // that opens another session
+	next     request // pending request to open another session
 	shown    [][]cockpit.Piece
-	cluster  *dump.Dump // the reader's own
+	cluster  *dump.Dump // the cluster dump supplied by the user
 	link     string
 	session  *session.Session
-	graded   *drill.Result // that the page knows
+	graded   *drill.Result // the drill result already sent to the page
 }
 
-// take answers a request for which no session is needed.
+// handleRequest handles a request that does not need an open session.
 func (e *engine) take(r request) {
 	switch {
 	case r.Open != "":
@@ -139,14 +139,14 @@ func (e *engine) take(r request) {
 		answer(func() (reply, error) { return e.read(r.Cluster) })
 	case r.Lose != "" && e.cluster != nil:
 		answer(func() (reply, error) {
-			const look = 10 * time.Minute // as ksim whatif does
+			const look = 10 * time.Minute // same duration as in ksim whatif
 			result, err := whatif.Play(e.cluster, whatif.Event{Set: "lose", To: r.Lose}, look, nil)
 			return reply{Case: result}, err
 		})
 	}
 }
 
-// answer posts the reply that find returns, or its error.
+// respond posts the reply that find returns, or its error.
 func answer(find func() (reply, error)) {
 	err := cli.Safely(func() error {
 		r, err := find()
@@ -161,7 +161,8 @@ func answer(find func() (reply, error)) {
 	}
 }
 
-// read reads a real cluster, and lists what can be lost in it: zones, then its control plane, then other nodes.
+// loadCluster parses a cluster dump and lists the failures that can be simulated: zones first, then control plane
+// nodes, then workers.
 func (e *engine) read(text string) (reply, error) {
 	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{Each: cli.SideBySide})
 	if err != nil {
@@ -170,13 +171,13 @@ func (e *engine) read(text string) (reply, error) {
 	if err := d.Check(); err != nil {
 		return reply{}, err
 	}
-	const most = 40 // nodes. chosen: more than anybody looks through
+	const most = 40 // maximum number of workers listed. A heuristic: more than a user will browse.
 	e.cluster = d
 	losses := slices.Concat(d.Zones(), d.Masters(), d.Workers(most))
 	return reply{Cluster: &about{Nodes: d.Nodes(), Pods: d.Pods, Losses: losses, NotModelled: d.NotModelled}}, nil
 }
 
-// film plays a moment, and returns its run as data.
+// buildFilm runs a scenario up to the given moment and returns the playback data.
 func film(word string) (reply, error) {
 	loaded, err := (&cli.Request{}).LoadPart(word)
 	if err != nil {
@@ -191,7 +192,7 @@ func film(word string) (reply, error) {
 	return reply{Of: word, Film: pages.FilmOf(run).Tell(run), Digest: run.Result.Digest}, nil
 }
 
-// open shows a session until its reader quits, or asks for another.
+// open displays a session until the user quits or opens another one.
 func (e *engine) open(r request) {
 	e.next = request{}
 	err := cli.Safely(func() error {
@@ -205,7 +206,7 @@ func (e *engine) open(r request) {
 			return err
 		}
 		defer s.Close()
-		c := cockpit.New(s, cockpit.ReaderOf(s, false)) // the lessons of the site ask
+		c := cockpit.New(s, cockpit.ReaderOf(s, false)) // no questions here: the site's lesson pages ask them
 		e.shown, e.link, e.session = nil, "", s
 		return cockpit.Drive(c, e.requests, nil, func(r request) { e.act(c, r) }, func() { e.show(c) })
 	})
@@ -234,7 +235,7 @@ func (e *engine) act(c *cockpit.Cockpit, r request) {
 	}
 }
 
-// show sends the lines that have changed.
+// sendScreen sends the changed screen lines to the page.
 func (e *engine) show(c *cockpit.Cockpit) {
 	lines := c.Pieces(e.size[0], e.size[1])
 	now := reply{Lines: map[int][][2]any{}, Copied: c.Copied()}

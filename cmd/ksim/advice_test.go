@@ -13,7 +13,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// The advice is what somebody who knows Kubernetes would type, and all is well after it.
+// The suggested repair command is one that a Kubernetes operator would use, and it restores the cluster to health.
 func TestAdviceMendsTheCluster(t *testing.T) {
 	for _, c := range []struct {
 		scenario, does, after, advises string

@@ -20,10 +20,10 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// commandLine finds what documents tell people to type.
+// commandLine matches the ksim commands that the documentation tells readers to type.
 var commandLine = regexp.MustCompile("(?m)(?:^go run [.]/cmd/ksim|(?:`|^ *[$] )ksim) ([a-z-]+[^`\n]*)")
 
-// TestDocumentedCommandsExist: each command that a document shows is one that ksim has, with flags that it knows.
+// TestDocumentedCommandsExist checks that every ksim command and flag shown in the documentation exists.
 func TestDocumentedCommandsExist(t *testing.T) {
 	for document, text := range documents(t) {
 		for _, line := range commandsIn(text) {
@@ -44,10 +44,10 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	}
 }
 
-// wordsOf returns the words of a command up to a pipe or a redirection, without their quotes.
+// splitWords returns the unquoted words of a shell command, up to the first pipe or redirection.
 func wordsOf(command string) []string {
 	var words []string
-	_ = syntax.NewParser().Words(strings.NewReader(command), func(w *syntax.Word) bool { // it fails at a pipe
+	_ = syntax.NewParser().Words(strings.NewReader(command), func(w *syntax.Word) bool { // The parser returns an error at a pipe, which is ignored.
 		word, err := expand.Literal(nil, w)
 		words = append(words, word)
 		return err == nil
@@ -55,11 +55,12 @@ func wordsOf(command string) []string {
 	return words
 }
 
-// assertScenarioExists: a scenario that the guide names is built in, and one that it calls a drill has a task.
+// assertScenarioExists checks that a scenario named in the guide is built in, and that it has a task if the guide uses
+// it as a drill.
 func assertScenarioExists(t *testing.T, command, name, document string) {
 	t.Helper()
 	ofScenarios := []string{"run", "learn", "drill", "show", "why", "shell"}
-	if !slices.Contains(ofScenarios, command) || strings.Contains(name, ".") { // with a dot: the reader's own file
+	if !slices.Contains(ofScenarios, command) || strings.Contains(name, ".") { // A name with a dot refers to the reader's own file.
 		return
 	}
 	from, err := scenario.Builtin(name)
@@ -71,7 +72,7 @@ func assertScenarioExists(t *testing.T, command, name, document string) {
 	assert.True(t, command != "drill" || scenario.Task != "", "%s: %s is not a drill", document, name)
 }
 
-// documents returns the text of all documents by their paths from the project's root.
+// readDocuments returns the text of all documents, keyed by path relative to the repository root.
 func documents(t *testing.T) map[string]string {
 	t.Helper()
 	texts := map[string]string{}
@@ -92,7 +93,7 @@ func documents(t *testing.T) map[string]string {
 
 var block = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 
-// commandsIn returns the commands of ksim that a document shows: in running text, and as lines of code blocks.
+// commandsIn returns the ksim commands shown in a document, both inline and in code blocks.
 func commandsIn(text string) []string {
 	var lines []string
 	for _, match := range commandLine.FindAllStringSubmatch(text, -1) {
@@ -108,13 +109,13 @@ func commandsIn(text string) []string {
 	return lines
 }
 
-// quiet are streams without a terminal, whose errors nobody reads.
+// bufferedStreams returns non-terminal streams with empty input and in-memory output.
 func quiet() *cli.Streams {
 	return &cli.Streams{In: strings.NewReader(""), Out: &bytes.Buffer{}, Err: &bytes.Buffer{},
 		Getenv: func(string) string { return "" }}
 }
 
-// loadOne reads a scenario.
+// loadScenario loads the scenario that a command-line argument refers to.
 func loadOne(word string) (cli.Input, error) {
 	loaded, err := cli.LoadMoments([]string{word})
 	if err != nil {
@@ -123,7 +124,7 @@ func loadOne(word string) (cli.Input, error) {
 	return loaded[0], nil
 }
 
-// textOf returns the text of a scenario.
+// scenarioText returns the YAML source of the named scenario.
 func textOf(word string) string {
 	from, err := cli.Find(word)
 	if err != nil {
@@ -132,7 +133,7 @@ func textOf(word string) string {
 	return string(from.Data)
 }
 
-// runs runs ksim, wants an exit status, and returns all that was printed.
+// runKsim runs ksim, requires the given exit status, and returns stdout followed by stderr.
 func runs(t *testing.T, status int, args ...string) string {
 	t.Helper()
 	var out, errors bytes.Buffer
@@ -142,8 +143,8 @@ func runs(t *testing.T, status int, args ...string) string {
 	return out.String() + errors.String()
 }
 
-// TestHelpShowsConditionsThatHold: each example of ksim help conditions can be copied into a scenario, and holds in a
-// cluster that is well.
+// TestHelpShowsConditionsThatHold checks that every example in "ksim help conditions" can be copied into a scenario and
+// holds in a healthy cluster.
 func TestHelpShowsConditionsThatHold(t *testing.T) {
 	scenario := `ksim: 1
 name: examples

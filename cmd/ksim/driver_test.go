@@ -10,18 +10,19 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// driver is somebody at the cockpit who waits for what a key has begun.
+// uiDriver operates the terminal UI in tests. After each key it waits for the action that the key started.
 type driver struct {
 	*cockpit.Cockpit
 	session *session.Session
-	size    [2]int // of the screen
+	size    [2]int // screen width and height
 }
 
 func drive(s *session.Session) *driver {
 	return &driver{Cockpit: cockpit.New(s, &cockpit.Reader{}), session: s}
 }
 
-// Press presses a key or types a text, plays on until its goal or all pasted commands have begun, and draws the screen.
+// Press presses a key or types text, advances the simulation until it reaches the requested target or has started all
+// pasted commands, and redraws the screen.
 func (d *driver) Press(screen tcell.Screen, key string) {
 	if width, height := screen.Size(); d.size != [2]int{width, height} {
 		d.size = [2]int{width, height}
@@ -36,7 +37,7 @@ func (d *driver) wait() {
 	for !d.Over() {
 		switch state := d.State(); {
 		case strings.HasPrefix(state, "PLAYING until"), strings.HasPrefix(state, "PLAYING to"):
-		case state == "COMMAND RUNS" && !d.session.Busy(): // others are to be typed
+		case state == "COMMAND RUNS" && !d.session.Busy(): // more pasted commands are queued
 		default:
 			return
 		}
@@ -44,7 +45,7 @@ func (d *driver) wait() {
 	}
 }
 
-// Paste pastes a text and draws the screen.
+// Paste pastes text and redraws the screen.
 func (d *driver) Paste(screen tcell.Screen, text string) {
 	d.On(screen, tcell.NewEventPaste(true))
 	for _, char := range text {
@@ -58,19 +59,19 @@ func (d *driver) Paste(screen tcell.Screen, text string) {
 	d.Press(screen, "")
 }
 
-// Click presses a button of the mouse or turns its wheel, and draws the screen.
+// Click sends a mouse button or wheel event and redraws the screen.
 func (d *driver) Click(screen tcell.Screen, x, y int, button tcell.ButtonMask) {
 	d.On(screen, tcell.NewEventMouse(x, y, button, tcell.ModNone))
 	d.Show(screen)
 }
 
-// Pass lets time pass unless it is paused, and draws the screen.
+// Pass advances the simulation by the given wall-clock time, unless it is paused, and redraws the screen.
 func (d *driver) Pass(screen tcell.Screen, real time.Duration) {
 	d.Cockpit.Pass(real, never)
 	d.Show(screen)
 }
 
-// Settle waits until the future is known, and draws the screen.
+// Settle waits until the forecast has been computed and redraws the screen.
 func (d *driver) Settle(screen tcell.Screen) {
 	d.Cockpit.Settle()
 	d.Show(screen)

@@ -15,7 +15,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// switchedOn is a drill in which a machine is to be switched on.
+// powerOnDrill is a drill whose task is to power a machine back on.
 const switchedOn = `ksim: 1
 name: small
 cluster: {topology: single, workers: 2}
@@ -26,7 +26,7 @@ grade: [{name: all machines are on, points: 4, finally: 'machines.all(m, machine
 harm: [{name: the master stays on, points: 2, always: 'machines["cp-1"].up'}]
 `
 
-// grade grades a folder of sessions of a drill, and returns the output.
+// gradeSubmissions writes the submissions to a directory, grades them against the drill, and returns the output.
 func grade(t *testing.T, drill string, handedIn map[string]string, flags ...string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -44,8 +44,7 @@ func grade(t *testing.T, drill string, handedIn map[string]string, flags ...stri
 	return out.String()
 }
 
-// What one student hands in does not touch the grades of the others: a typo is the student's, and so is a file that
-// cannot be read.
+// One student's submission does not affect the other grades, even if it contains a typo or cannot be parsed.
 func TestEachSessionIsGradedForItself(t *testing.T) {
 	out := grade(t, switchedOn, map[string]string{
 		"ann.sh":    "fault start worker-1 worker-2",
@@ -70,7 +69,8 @@ func TestEachSessionIsGradedForItself(t *testing.T) {
 	assert.NotContains(t, out, "DS_Store")
 }
 
-// The table says which files are not what a student has done, or not all of it. A script needs no done.
+// The grade table flags submissions that are incomplete or are not real sessions. A script does not need to end with
+// "done".
 func TestWhatIsOddInAFileIsTold(t *testing.T) {
 	const begun = "ksim: 1\ndrill: small\ntyped:\n  - fault start worker-1 worker-2\n"
 	const cutOff, nothing = "does not end with done", "no command was typed"
@@ -99,7 +99,7 @@ func TestWhatIsOddInAFileIsTold(t *testing.T) {
 	}
 }
 
-// Nobody passes by luck: of several plays with other chance after done, the lowest score counts.
+// Nobody passes by luck: a session is replayed with different randomness after "done", and the lowest score counts.
 func TestTheLowestScoreCounts(t *testing.T) {
 	thorough.Skip(t)
 	const lucky = `ksim: 1
@@ -122,7 +122,8 @@ then: [{run: 'if [ $((RANDOM % 2)) = 0 ]; then fault crash worker-1; fi'}]
 	assert.Zero(t, passed("12"), "nobody is lucky twelve times")
 }
 
-// TestASessionThatTakesTooMuchCostsItsAuthor: its worker is ended, whatever it does, and others go on.
+// TestResourceLimitFailsOnlyOffendingSession checks that a worker that exceeds its memory limit is killed while the
+// other sessions are still graded.
 func TestASessionThatTakesTooMuchCostsItsAuthor(t *testing.T) {
 	thorough.Skip(t)
 	out := grade(t, switchedOn, map[string]string{"ann.sh": "fault start worker-1 worker-2",
@@ -132,7 +133,8 @@ func TestASessionThatTakesTooMuchCostsItsAuthor(t *testing.T) {
 	assert.Equal(t, 2, strings.Count(out, "it needs more than 1024 MiB of memory, and was ended"), out)
 }
 
-// TestTheTeachersPage has everybody, those to look at, and who is missing.
+// TestInstructorPageSummarizesClass checks that the HTML report lists all students, suspected copies and missing
+// submissions.
 func TestTheTeachersPage(t *testing.T) {
 	class := filepath.Join(t.TempDir(), "class.csv")
 	require.NoError(t, os.WriteFile(class, []byte("id,name\nann,Ann <b>\nbob,Bob\ncyd,Cyd\n"), 0o644))
@@ -145,8 +147,7 @@ func TestTheTeachersPage(t *testing.T) {
 	assert.NotContains(t, out, "src=")
 }
 
-// Platforms take the files as they are: each names its fields in its own way, and none may get more points than there
-// are.
+// Each grading platform gets a result file with its own field names, and no score exceeds the maximum.
 func TestPlatformsGetTheirOwnFiles(t *testing.T) {
 	handedIn := map[string]string{"ann.sh": "fault crash cp-1; sleep 1; fault start cp-1\nfault start worker-1 worker-2"}
 	for output, want := range map[string]string{
@@ -163,7 +164,7 @@ func TestPlatformsGetTheirOwnFiles(t *testing.T) {
 	}
 }
 
-// contains wants all that is in one document, and lets the other have more.
+// assertJSONSubset checks that got contains everything in wanted. Objects in got may have extra fields.
 func contains(t *testing.T, where string, wanted, got any) {
 	t.Helper()
 	switch w := wanted.(type) {

@@ -23,9 +23,9 @@ import (
 // of a page is its title.
 //
 //go:embed topics/*.txt
-var topics embed.FS // never written to
+var topics embed.FS // read-only
 
-// newHelpTopics returns a command without an action for each page, which cobra lists as a help topic.
+// newHelpTopics returns one non-runnable command per help page. Cobra lists such commands as help topics.
 func newHelpTopics() []*cobra.Command {
 	var all []*cobra.Command
 	placeholders := topicPlaceholders()
@@ -38,7 +38,8 @@ func newHelpTopics() []*cobra.Command {
 	return all
 }
 
-// topicPlaceholders fills in the lists and limits that the pages take from the code.
+// topicPlaceholders returns a replacer that expands the placeholders in help pages with lists and limits defined in
+// code.
 func topicPlaceholders() *strings.Replacer {
 	size := func(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }
 	resources := func(l fence.Limits) string {

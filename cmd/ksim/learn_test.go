@@ -15,7 +15,7 @@ import (
 	"ksim/internal/ui/course"
 )
 
-// learner goes through a course on a small screen.
+// testLearner simulates a learner who takes the course on an 80x24 screen.
 type learner struct {
 	*course.Course
 	screen  tcell.SimulationScreen
@@ -36,7 +36,7 @@ func newLearner(t *testing.T, scenario string) *learner {
 	return l
 }
 
-// press presses keys, and lets time pass until it stands still.
+// press presses the keys, runs the simulation until it pauses, and returns the screen contents.
 func (l *learner) press(keys ...string) string {
 	for _, key := range keys {
 		l.cockpit.Press(l.screen, key)
@@ -50,8 +50,8 @@ func (l *learner) press(keys ...string) string {
 	}
 }
 
-// A lesson asks before it shows. Meanwhile one can look around, and the screen does not give the answer away. Then
-// comes the verdict, which is seen on 24 lines, and at the end the next lesson on the same screen.
+// A lesson asks its question before showing the outcome. The learner can inspect the cluster meanwhile, and the screen
+// does not reveal the answer. The verdict fits on 24 lines, and the next lesson opens on the same screen.
 func TestALessonAsksBeforeItShows(t *testing.T) {
 	thorough.Skip(t)
 	l := newLearner(t, "node-failure")
@@ -91,7 +91,8 @@ func TestALessonAsksBeforeItShows(t *testing.T) {
 	assert.Contains(t, l.Scenarios, "node-failure")
 }
 
-// The lessons of a chapter lead to its drill. A command of one's own ends the questions until one goes on.
+// The lessons of a chapter are followed by its drill. Typing a command suspends the questions until the learner
+// continues.
 func TestAChapterEndsWithADrill(t *testing.T) {
 	thorough.Skip(t)
 	l := newLearner(t, "crash-or-delete")

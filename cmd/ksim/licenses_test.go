@@ -22,9 +22,9 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// notice is a file that must be passed on with the program.
+// licenseNotice is a license file that must be distributed with the program.
 type notice struct {
-	name string // "github.com/spf13/cobra v1.10.2: LICENSE.txt"
+	name string // for example "github.com/spf13/cobra v1.10.2: LICENSE.txt"
 	text string
 }
 
@@ -34,11 +34,11 @@ const (
 	noticesLine = "\n================================================================================\n"
 )
 
-// noticeFiles are license texts, lists of the authors whom they name, and notices; not the license of a documentation.
+// noticeFiles matches the names of license, notice and author files. It excludes documentation licenses.
 var noticeFiles = regexp.MustCompile(`^(?i:licen[cs]e|copying|notice|patents|copyright|authors)(\.(txt|md|libyaml))?$`)
 
-// TestLicensesAreComplete: ksim version --licenses has the notices of Go and of each module that is linked in, in the
-// version that go.mod names, and of no other.
+// TestLicensesAreComplete checks that "ksim version --licenses" prints exactly the notices of Go and of the linked
+// modules, at the versions in go.mod.
 func TestLicensesAreComplete(t *testing.T) {
 	if *update {
 		var all []notice
@@ -58,7 +58,7 @@ func TestLicensesAreComplete(t *testing.T) {
 	streams := quiet()
 	streams.Out = &printed
 	require.Equal(t, cli.ExitOK, Main([]string{"version", "--licenses"}, streams))
-	text := map[string]string{} // of each name
+	text := map[string]string{} // license text by notice name
 	for _, part := range strings.Split(printed.String(), noticesLine)[1:] {
 		names, of, found := strings.Cut(part, "\n\n")
 		require.True(t, found, part)
@@ -79,10 +79,10 @@ func TestLicensesAreComplete(t *testing.T) {
 	}
 }
 
-// words is a text whatever its spaces and line ends.
+// normalizeSpace collapses every run of whitespace in text to a single space.
 func words(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// noticesText writes each text once, the shared ones first.
+// formatNotices renders each distinct license text once, under the names of all notices that share it.
 func noticesText(all []notice) string {
 	names, texts := map[string][]string{}, map[string]string{}
 	for _, n := range all {
@@ -104,7 +104,8 @@ func noticesText(all []notice) string {
 	return b.String()
 }
 
-// noticesFor finds the notices of what ksim contains on an operating system; "": on this one.
+// noticesFor returns the license notices of everything linked into ksim for the given GOOS. An empty GOOS means the
+// host's.
 func noticesFor(t *testing.T, system string) []notice {
 	t.Helper()
 	command := exec.Command("go", "list", "-deps", "-json=Dir,Standard,Module", ".")
@@ -137,7 +138,8 @@ func noticesFor(t *testing.T, system string) []notice {
 			collectNotices(t, found, p.Module.Path+" "+p.Module.Version, p.Module.Dir, p.Dir)
 		}
 	}
-	// ksim quotes their help texts, messages and default objects; both have the license of k8s.io/api.
+	// ksim quotes help texts, messages and default objects from Kubernetes and etcd. Both use the same license as
+	// k8s.io/api.
 	for name, n := range found {
 		if strings.HasPrefix(name, "k8s.io/api v") {
 			n.name = "Kubernetes and etcd, whose help texts and messages ksim has: LICENSE"
@@ -148,7 +150,7 @@ func noticesFor(t *testing.T, system string) []notice {
 	return slices.Collect(maps.Values(found))
 }
 
-// collectNotices adds the notices in the folder of a package, and in those above it up to its module's own.
+// collectNotices adds the notices found in a package directory and in its parents up to the module root.
 func collectNotices(t *testing.T, found map[string]notice, module, root, dir string) {
 	t.Helper()
 	any := false

@@ -18,7 +18,8 @@ import (
 	"ksim/internal/ui/limits"
 )
 
-// Kubernetes' libraries would log some malformed objects of clients to the terminal, and so into the cockpit.
+// The Kubernetes libraries log some malformed client objects to stderr, which would corrupt the terminal UI, so their
+// error handlers are disabled.
 func init() { utilruntime.ErrorHandlers = nil }
 
 func main() {
@@ -26,8 +27,8 @@ func main() {
 	os.Exit(Main(os.Args[1:], cli.SystemStreams()))
 }
 
-// Main runs one command line and returns the exit status. A panic unwinds the command, so that its deferred calls
-// save the user's work, and then leads to cli.ExitInternal.
+// Main runs one command line and returns the exit status. If the command panics, its deferred calls save the user's
+// work and Main returns cli.ExitInternal.
 func Main(args []string, s *cli.Streams) (status int) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -77,7 +78,7 @@ To begin, type "ksim learn".`,
 	root.SetOut(s.Out)
 	root.SetErr(s.Err)
 
-	// The first group has what learners, instructors and people who plan clusters need most.
+	// The first group holds the commands that learners, instructors and cluster planners use most.
 	addGroup(root, &cobra.Group{ID: "main", Title: "Main Commands:"},
 		newLearnCommand(s),
 		newPlayCommand(s),

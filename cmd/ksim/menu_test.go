@@ -15,7 +15,8 @@ import (
 
 var entry = regexp.MustCompile(`(?m)^[ >]((?:fault|kubectl|ssh|etcdctl) .*?)  `)
 
-// Whatever a menu offers can be typed as it is, for each row, for a zone, for processes and for marked machines.
+// Every command in the action menu is valid as shown, for each kind of row, for zones, for processes and for marked
+// machines.
 func TestMenusOfferCommandsThatWork(t *testing.T) {
 	f := flightOf(t)
 	offered := map[string]bool{}
@@ -43,7 +44,7 @@ func TestMenusOfferCommandsThatWork(t *testing.T) {
 	}
 }
 
-// Machines are marked for two sides, cut apart and healed; and what holds is said all the while.
+// Marked machines can be partitioned into two sides and healed, and the screen shows the current state throughout.
 func TestTwoSidesAreCutApartAndHealed(t *testing.T) {
 	f := flightOf(t)
 	shown := fly(t, f, 80, 24, "x", "down", "x", "x", "down", "x", "x", "b", "enter", "h", "h", "u", "u", "t")
@@ -56,7 +57,7 @@ func TestTwoSidesAreCutApartAndHealed(t *testing.T) {
 	assert.Len(t, f.Acts, 2, "t returns to both")
 }
 
-// What was typed, by hand or by a key, can be found and typed again.
+// Commands enter the searchable prompt history whether they were typed or issued by a shortcut key.
 func TestThePromptCompletesAndRemembers(t *testing.T) {
 	f := flightOf(t)
 	shown := fly(t, f, 80, 24, "b", "enter", "s", "$", "kubectl get nodes", "enter", "esc", "$", "cp-1", "ctrl-r",
@@ -66,7 +67,7 @@ func TestThePromptCompletesAndRemembers(t *testing.T) {
 	assert.Regexp(t, `story  scenario  secrets .*\n storageclasses `, shown[14])
 }
 
-// What an editor has made of an object is typed as a command, which does the same again without the editor.
+// Editing an object is recorded as a command that replays the same change without the editor.
 func TestWhatAnEditorLeavesIsReplayed(t *testing.T) {
 	f := flightOf(t)
 	screen := newScreen(t)
@@ -92,7 +93,7 @@ func TestWhatAnEditorLeavesIsReplayed(t *testing.T) {
 	assert.Equal(t, f.Run.Report().Log.Digest(), result.Digest)
 }
 
-// After ssh, the keys go on to use the administrator's machine.
+// Shortcut keys still run their commands on the admin machine after the user has used ssh.
 func TestKeysWorkWhereverSSHHasLed(t *testing.T) {
 	f := flightOf(t)
 	shown := fly(t, f, 120, 40, "down", "down", "down", "$", "ssh worker-2", "enter", "d", "esc", "b", "G", "up", "up",

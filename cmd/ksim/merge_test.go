@@ -12,7 +12,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Shards that are merged tell what one machine tells, byte for byte, also if one of them was interrupted.
+// Merged shards produce byte-for-byte the same output as a single-machine run, even if a shard was interrupted.
 func TestMergedShardsTellWhatOneMachineTells(t *testing.T) {
 	t.Chdir(t.TempDir())
 	run := func(status int, args ...string) string { return runs(t, status, args...) }
@@ -37,7 +37,7 @@ func TestMergedShardsTellWhatOneMachineTells(t *testing.T) {
 		assert.Equal(t, whole, run(cli.ExitOK, "merge", "1.jsonl", "2.jsonl"))
 
 		write("2.jsonl", string(complete[:len(complete)-9]))
-		merged := run(cli.ExitOK, "merge", "1.jsonl", "2.jsonl") // and what is missing is played
+		merged := run(cli.ExitOK, "merge", "1.jsonl", "2.jsonl") // merge simulates the missing runs itself
 		assert.True(t, strings.HasPrefix(merged, whole), merged)
 		assert.Contains(t, merged, "runs are not in the results; they are played now")
 		run(cli.ExitOK, second...)
@@ -47,7 +47,7 @@ func TestMergedShardsTellWhatOneMachineTells(t *testing.T) {
 	assert.Contains(t, run(cli.ExitUsage, "merge", "nodes.yaml"), "nodes.yaml:1:1: not a result")
 	assert.Contains(t, run(cli.ExitUsage, "whatif", "-f", "nodes.yaml", "--shard", "3/2"), `"3/2", want i/n`)
 	assert.Contains(t, run(cli.ExitUsage, "whatif", "-f", "nodes.yaml", "--shard", "1/2", "--results", "/dev/full"),
-		"--results: /dev/full: not an ordinary file") // it could be read for ever
+		"--results: /dev/full: not an ordinary file") // reading this device would never end
 	write("nodes.yaml", strings.ReplaceAll(node, "NAME", "a"))
 	write("other.jsonl", run(cli.ExitOK, "whatif", "-f", "nodes.yaml", "--shard", "1/1"))
 	write("nodes.yaml", strings.ReplaceAll(node, "NAME", "b"))

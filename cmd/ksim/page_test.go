@@ -17,7 +17,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// pageOf runs ksim, and returns the page that it wrote.
+// renderPage runs ksim with --html and returns the page that it wrote.
 func pageOf(t *testing.T, args ...string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "page.html")
@@ -29,8 +29,8 @@ func pageOf(t *testing.T, args ...string) string {
 	return string(page)
 }
 
-// TestPageLoadsNothing: a page is sent around, and opened years later or without a network. So it names no address, has
-// no element that loads, and forbids the browser to load anything.
+// TestPageLoadsNothing checks that a page is self-contained, because it may be opened offline or years later. It must
+// contain no URLs, no elements that load resources, and a policy that forbids loading.
 func TestPageLoadsNothing(t *testing.T) {
 	page := pageOf(t, "run", "node-failure")
 	loads := regexp.MustCompile(`(?i)https?:|src=|url\(|@import|<(img|iframe|object|embed|base|form)\b`)
@@ -42,8 +42,8 @@ func TestPageLoadsNothing(t *testing.T) {
 	}
 }
 
-// TestAFilmHasTheLeadersNames: a member that was restored leads before it has published its name, and is "default"
-// until then.
+// TestFilmUsesEtcdMemberNames checks that the etcd leader is named correctly after a restore. A restored member is
+// called "default" until it publishes its name, and it becomes leader before that.
 func TestAFilmHasTheLeadersNames(t *testing.T) {
 	var film struct {
 		Leaders map[string][][2]any
@@ -64,7 +64,8 @@ func TestThePageOfAChangedScenarioComparesAndDoesNotJudge(t *testing.T) {
 	}
 }
 
-// driven replaces the page's end: it moves the control, and leaves what the page shows then in its title.
+// sliderScript is appended to a page. It moves the time slider and stores what the page then shows in the document
+// title.
 const driven = `<script>
 addEventListener('load', () => {
   const range = document.querySelector('input[type=range]'), text = q => document.querySelector(q)?.textContent
@@ -81,15 +82,15 @@ addEventListener('load', () => {
 })
 </script>`
 
-// browsed opens a page in headless Chromium, where that is installed, and reads what a script in it has left behind
-// "seen" in its title.
+// loadInBrowser opens a page in headless Chromium and decodes into seen the JSON that the page's script stored after
+// "seen" in the title. It skips the test if Chromium is not installed.
 func browsed(t *testing.T, file string, seen any) {
 	t.Helper()
 	browser, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("Chromium is not installed: the page's script is not tested")
 	}
-	t.Parallel() // it mostly waits for the browser
+	t.Parallel() // The test mostly waits for the browser.
 	run := exec.Command(browser, "--headless", "--disable-gpu", "--user-data-dir="+t.TempDir(),
 		"--force-prefers-reduced-motion", "--virtual-time-budget=10000", "--dump-dom", "file://"+file)
 	if os.Geteuid() == 0 { // Chromium refuses to run as root with its sandbox
@@ -102,7 +103,7 @@ func browsed(t *testing.T, file string, seen any) {
 	require.NoError(t, json.Unmarshal(title[1], seen))
 }
 
-// TestPageInABrowser moves the control of a page.
+// TestPageInABrowser checks that moving the time slider updates the page.
 func TestPageInABrowser(t *testing.T) {
 	thorough.Skip(t)
 	const listening = `<script>const trouble = []
@@ -119,7 +120,7 @@ for (const name of ['log', 'warn', 'error']) console[name] = m => trouble.push(S
 	browsed(t, file, &got)
 	assert.Empty(t, got.Trouble, "the console is silent")
 	assert.Equal(t, [][]string{
-		{"no power", "54 s", "300 s tolerationSeconds", "NotReady"}, // drawn
+		{"no power", "54 s", "300 s tolerationSeconds", "NotReady"}, // the bars drawn in the worker-1 lane
 		{"1:00", "worker-1 loses power", "no power; the API still says Ready"},
 		{"1:52", "worker-1", "no power; NotReady"},
 		{"8:20", "worker-1 is switched on again", ""}}, got.Seen)

@@ -19,8 +19,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// The pictures of the cockpit in the documents show what it shows now. Run with -update after a change, and look at
-// them.
+// The terminal UI screenshots in the documentation match the current output. After a change, run with -update and
+// review them.
 func TestPicturesAreAsTheyWereLookedAt(t *testing.T) {
 	thorough.Skip(t)
 	for _, p := range []struct {
@@ -61,14 +61,14 @@ func drillOf(t *testing.T, name string) *session.Session {
 	return f
 }
 
-// The size of a picture in characters, and of a character in pixels.
+// The size of a screenshot in characters, and of a character in pixels.
 const (
 	pictureWidth, pictureHeight = 100, 30
 	charWidth, charHeight       = 8, 17
 	margin                      = 12
 )
 
-// picture draws the cockpit after some keys as an SVG, with its colours.
+// renderScreenshot presses the keys and renders the terminal UI as a color SVG.
 func picture(t *testing.T, f *session.Session, title string, keys []string) string {
 	t.Helper()
 	screen := newScreen(t)
@@ -97,7 +97,8 @@ text { white-space: pre; fill: #d4dae3 }
 	return b.String() + "</svg>\n"
 }
 
-// drawLine draws pieces of one style, each at its place and as wide as it has to be, whatever font the reader has.
+// drawLine renders one screen line as runs of equally styled text. Each run has an explicit position and width, so the
+// layout does not depend on the viewer's font.
 func drawLine(b *strings.Builder, cells []tcell.SimCell, y int) {
 	for from := 0; from < len(cells); {
 		to, text := from, ""
@@ -139,6 +140,6 @@ func classOf(style tcell.Style) string {
 
 func escaped(text string) string {
 	var b bytes.Buffer
-	_ = xml.EscapeText(&b, []byte(text)) // a buffer takes everything
+	_ = xml.EscapeText(&b, []byte(text)) // Writing to a bytes.Buffer cannot fail.
 	return b.String()
 }

@@ -19,8 +19,8 @@ var longer = flag.Bool("longer", false, "play all scenarios, drills and sequence
 
 func never() bool { return false }
 
-// Whoever only watches a scenario in the cockpit sees the run of `ksim run`: each screen on the way has its time, its
-// sentence and its keys, and the digest at the end is the same.
+// Watching a scenario in the terminal UI gives the same run as `ksim run`: every screen shows the time, the status line
+// and the key hints, and the final digests match.
 func TestEachScenarioCanBeWatchedToItsEnd(t *testing.T) {
 	thorough.Skip(t)
 	quick := []string{"quorum-loss", "expired-certificates", "even-split", "two-balancers"}
@@ -44,7 +44,8 @@ func TestEachScenarioCanBeWatchedToItsEnd(t *testing.T) {
 	})
 }
 
-// Whoever types a command and has the scenario continue sees its other steps, too, and what is saved replays exactly.
+// If the user types a command and resumes the scenario, the remaining steps still run and the saved session replays
+// exactly.
 func TestEachScenarioContinuesBesideACommand(t *testing.T) {
 	quick := []string{"drain-budget", "two-of-three-lost"}
 	eachScenario(t, quick, func(t *testing.T, f *session.Session, result *runner.Result) {
@@ -63,7 +64,8 @@ func TestEachScenarioContinuesBesideACommand(t *testing.T) {
 	})
 }
 
-// eachScenario calls check with a flight over each of some scenarios, and with its run; with -longer, over all.
+// forEachScenario calls check with a session and the batch result of each named scenario, or of every built-in scenario
+// with -longer.
 func eachScenario(t *testing.T, names []string, check func(*testing.T, *session.Session, *runner.Result)) {
 	if *longer {
 		names = scenario.Builtins()

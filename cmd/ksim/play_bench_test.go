@@ -28,14 +28,14 @@ func benched(b *testing.B, sc string) (*session.Session, *driver, tcell.Simulati
 	return f, drive(f), screen
 }
 
-// used returns the processor time of the process in milliseconds, which a busy machine hardly changes.
+// cpuMillis returns the CPU time of the process in milliseconds. Unlike wall time, it barely depends on machine load.
 func used(b *testing.B) float64 {
 	var u syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e6
 }
 
-// timed measures rounds.
+// measureCPU runs round in the benchmark loop and reports the CPU time per iteration.
 func timed(b *testing.B, round func()) {
 	began := used(b)
 	for b.Loop() {
@@ -44,8 +44,8 @@ func timed(b *testing.B, round func()) {
 	b.ReportMetric((used(b)-began)/float64(b.N), "cpu-ms/op")
 }
 
-// BenchmarkNext is the time from an act until the first line of NEXT stands, until its last lines say what stays wrong,
-// until half an hour is played, and until the advice is there, too.
+// BenchmarkNext measures the CPU time from a user action until each stage of the forecast is ready: the first line of
+// the NEXT panel, the lines about lasting problems, the full half hour, and the suggested fix.
 func BenchmarkNext(b *testing.B) {
 	for _, at := range []time.Duration{time.Minute, 10 * time.Minute, time.Hour} {
 		b.Run(at.String(), func(b *testing.B) {
@@ -76,7 +76,7 @@ func BenchmarkNext(b *testing.B) {
 	}
 }
 
-// BenchmarkPlaying is a second of the cockpit at 200x60, 30 frames, ten minutes after the start.
+// BenchmarkPlaying measures one second (30 frames) of the terminal UI at 200x60, ten minutes into the run.
 func BenchmarkPlaying(b *testing.B) {
 	_, cockpit, screen := benched(b, textOf("playground"))
 	for _, key := range []string{"down", "down", "down", "b", "enter", ":", "10:00", "enter", " "} {
@@ -89,8 +89,8 @@ func BenchmarkPlaying(b *testing.B) {
 	})
 }
 
-// BenchmarkGoingBack acts in the past, 30 minutes after the start: the run is played anew up to there. With a slow
-// network, much more happens in that time.
+// BenchmarkGoingBack measures running a command in the past, at 30:00, which replays the run up to that time. A slow
+// network produces many more events to replay.
 func BenchmarkGoingBack(b *testing.B) {
 	for name, first := range map[string]string{"Healthy": "true",
 		"Slow": "for link in 'cp-1 cp-2' 'cp-2 cp-3' 'cp-1 cp-3'; do fault slow-link $link 100ms; done"} {
@@ -107,8 +107,8 @@ func BenchmarkGoingBack(b *testing.B) {
 	}
 }
 
-// BenchmarkPlayingLarge is a virtual second of a cluster of 500 nodes with 10,000 pods, without drawing it: while
-// nothing happens, and in the minutes after a fifth of the nodes has lost power.
+// BenchmarkPlayingLarge measures one virtual second of a cluster with 500 nodes and 10,000 pods, without rendering:
+// first when idle, then in the minutes after a fifth of the nodes lost power.
 func BenchmarkPlayingLarge(b *testing.B) {
 	f, _, _ := benched(b, `ksim: 1
 name: large

@@ -18,7 +18,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// trainee is somebody in the cockpit of a drill.
+// trainee simulates a learner who does a drill in the terminal UI.
 type trainee struct {
 	*testing.T
 	*session.Session
@@ -30,7 +30,7 @@ func train(t *testing.T, s *scenario.Scenario, student string) *trainee {
 	return open(t, s, session.Options{Student: student})
 }
 
-// open opens a drill with some options.
+// openDrill opens a drill in the terminal UI with the given options.
 func open(t *testing.T, s *scenario.Scenario, how session.Options) *trainee {
 	t.Chdir(t.TempDir())
 	how.Seed, how.Drill, how.Word = s.OwnSeed(), "play", s.Name
@@ -47,7 +47,7 @@ func open(t *testing.T, s *scenario.Scenario, how session.Options) *trainee {
 	return &trainee{t, f, drive(f), screen}
 }
 
-// press presses keys, and returns the screen when no command works any more.
+// press presses the keys, waits for running commands to finish, and returns the screen contents.
 func (t *trainee) press(keys ...string) string {
 	for _, key := range keys {
 		t.cockpit.Press(t.screen, key)
@@ -58,11 +58,11 @@ func (t *trainee) press(keys ...string) string {
 	return text(t.screen)
 }
 
-// types has a line typed at the prompt.
+// typeLine enters a line at the prompt and returns the screen contents.
 func (t *trainee) types(line string) string { return t.press("esc", "$", line, "enter") }
 
-// What is typed and done in the cockpit is graded as it is typed at the prompt of ksim drill; the session that lies
-// beside afterwards gets the same grade from ksim grade, to the same digest.
+// A drill in the terminal UI is graded like one at the "ksim drill" prompt. "ksim grade" gives the saved session the
+// same grade and digest.
 func TestADrillInTheCockpit(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
 		"hints: [Look at the machines.]\nthen: [{name: nobody knew of this, after: 1m, run: fault reboot cp-1}]\n")})
@@ -86,7 +86,7 @@ func TestADrillInTheCockpit(t *testing.T) {
 	assert.Contains(t, ann.types("hint"), "Hint 1: Look at the machines.")
 	assert.Contains(t, ann.types("status"), "all machines are on")
 
-	ann.types("fault crash cp-1") // harm, which is taken back
+	ann.types("fault crash cp-1") // a harmful command, undone below
 	ann.press("esc", ":", "2:00", "enter")
 	assert.Contains(t, ann.press("u"), "undone: $ fault crash cp-1")
 	ann.press(":", "1:30", "enter")
@@ -113,8 +113,8 @@ func TestADrillInTheCockpit(t *testing.T) {
 	assert.Contains(t, ann.types("done"), "NOT PASSED  0 of 4 points")
 }
 
-// Somebody who types a command without $ before it gets its output, on the overview and on a page. Outside of drills,
-// letters are keys.
+// In a drill, a command typed without first pressing $ still runs, both on the overview and on an output page. Outside
+// drills, letters are shortcut keys.
 func TestInADrillLettersAreTyped(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn)})
 	require.NoError(t, err)
@@ -134,8 +134,8 @@ func TestInADrillLettersAreTyped(t *testing.T) {
 	assert.Contains(t, shown, ":tries shows it", "t begins a command")
 }
 
-// On a phone, too, the last screen of a failed drill says what went wrong. On a page, it names no commands for a
-// terminal, and after a drill of an exam there is no file to hand in yet.
+// The final screen of a failed drill says what went wrong, even on a phone-sized screen. In a browser it suggests no
+// terminal commands, and within an exam it names no file to submit yet.
 func TestTheLastScreenOfADrillSaysWhatWentWrong(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
 		"lesson: |\n" + strings.Repeat("  A machine that is off does nothing.\n\n", 20))})
@@ -157,7 +157,7 @@ func TestTheLastScreenOfADrillSaysWhatWentWrong(t *testing.T) {
 	}
 }
 
-// A hint is known from then on. So it still counts after u, and after going back to before it.
+// A hint cannot be unseen, so it still counts after an undo or a rewind.
 func TestHintsAreNotTakenBack(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
 		"hints: [one, two, three]\n")})
@@ -175,7 +175,7 @@ func TestHintsAreNotTakenBack(t *testing.T) {
 	assert.Equal(t, []string{"one", "two", "three"}, ann.Drill.Played.Hinted())
 }
 
-// Whoever plays on and on has no more time than others. What they typed gets the same grade when it is played again.
+// Fast-forwarding cannot exceed the drill's time limit, and replaying the saved session gives the same grade.
 func TestTheTimeLimitEndsADrillInTheCockpit(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn + "timeLimit: 5m\n")})
 	require.NoError(t, err)
@@ -199,7 +199,7 @@ func TestTheTimeLimitEndsADrillInTheCockpit(t *testing.T) {
 	assert.Equal(t, 300.0, time.Duration(result.Duration).Seconds())
 }
 
-// Every built-in drill opens in the cockpit, and is passed with the first of its solutions.
+// Every built-in drill opens in the terminal UI and passes with its first solution.
 func TestBuiltInDrillsAreSolvedInTheCockpit(t *testing.T) {
 	few := []string{"node-repair", "drain-budget", "quorum-restart"}
 	course, err := scenario.Summaries()
@@ -226,9 +226,9 @@ func TestBuiltInDrillsAreSolvedInTheCockpit(t *testing.T) {
 	}
 }
 
-// Whoever looks for a cause does not find it written on the screen. Once the drill is graded, it stands there.
+// The screen does not reveal the root cause during a drill, but shows it after grading.
 func TestADrillKeepsItsCauseToItself(t *testing.T) {
-	for drill, cause := range map[string]string{ // any order: each by itself
+	for drill, cause := range map[string]string{ // any order: each drill is checked independently
 		"lost-manifest": "scheduler", "renamed-labels": "endpoints", "no-space": "database is full",
 	} {
 		loaded, err := cli.LoadMoments([]string{drill})
@@ -240,7 +240,7 @@ func TestADrillKeepsItsCauseToItself(t *testing.T) {
 	}
 }
 
-// What is typed while another command works, as a drain that hangs, is answered.
+// A command typed while another is still running, such as a blocked drain, still produces output.
 func TestADrillAnswersBesideACommandThatWorks(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn)})
 	require.NoError(t, err)

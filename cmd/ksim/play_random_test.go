@@ -17,13 +17,13 @@ import (
 	"ksim/internal/thorough"
 )
 
-// Whatever is pressed and typed, at whatever size of the screen: the cockpit does not fail, and what it saves replays
-// to the same digest. A failure names its seed, and how to run with it again.
+// Random input at any screen size does not crash the terminal UI, and the saved session replays to the same digest. A
+// failure prints its seed and how to rerun it.
 func TestWhateverIsPressedCanBeSaved(t *testing.T) {
 	thorough.Skip(t)
-	if flag.Lookup("rapid.checks").Value.String() == "100" { // nobody has said how often
+	if flag.Lookup("rapid.checks").Value.String() == "100" { // -rapid.checks still has its default value
 		require.NoError(t, flag.Set("rapid.checks", "4"))
-		require.NoError(t, flag.Set("rapid.seed", "1")) // the same keys each time; -rapid.checks=300 tries others
+		require.NoError(t, flag.Set("rapid.seed", "1")) // A fixed seed repeats the same keys; pass -rapid.checks=300 to try others.
 	}
 	t.Chdir(t.TempDir())
 	keys := []string{" ", "]", "[", ",", ".", "e", "left", "right", "end", "up", "down", "b", "enter", "enter", "s", "h",
@@ -77,7 +77,7 @@ func TestWhateverIsPressedCanBeSaved(t *testing.T) {
 			default:
 				cockpit.Press(screen, rapid.SampledFrom(keys).Draw(t, "key"))
 			}
-			for _, wrong := range []string{"%!", "<nil>", "{{"} { // of texts that were put together wrongly
+			for _, wrong := range []string{"%!", "<nil>", "{{"} { // signs of a broken format string or template
 				require.NotContains(t, text(screen), wrong)
 			}
 			if cockpit.Over() {

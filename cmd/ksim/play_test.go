@@ -22,14 +22,14 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// fly has keys pressed in the cockpit over a scenario, and returns the screen after each of them.
+// screensAfterKeys presses the keys in the terminal UI and returns the screen contents after each key.
 func fly(t *testing.T, f *session.Session, width, height int, keys ...string) []string {
 	t.Helper()
 	shown, _, _ := press(t, f, width, height, keys)
 	return shown
 }
 
-// settled has keys pressed, and returns the screen when the future is known.
+// settledScreen presses the keys and returns the screen contents once the forecast has been computed.
 func settled(t *testing.T, f *session.Session, width, height int, keys ...string) string {
 	t.Helper()
 	_, cockpit, screen := press(t, f, width, height, keys)
@@ -73,8 +73,8 @@ func flightOf(t *testing.T) *session.Session {
 	return f
 }
 
-// The leader of etcd is killed, and the election is seen; its reader goes back, breaks something else, compares both,
-// and saves the second try, which ksim run replays to the same digest.
+// The user kills the etcd leader, watches the election, rewinds, injects a different fault, compares both attempts and
+// saves the second. "ksim run" replays the saved file to the same digest.
 func TestACockpitStory(t *testing.T) {
 	thorough.Skip(t)
 	f := flightOf(t)
@@ -127,7 +127,7 @@ func TestACockpitStory(t *testing.T) {
 	assert.Equal(t, f.Run.Report().Log.Digest(), result.Digest)
 }
 
-// Nothing is lost without a question: quitting asks once while something is not saved, and no other file is replaced.
+// Quitting asks for confirmation once if there is unsaved work, and saving never overwrites an unrelated file.
 func TestQuittingAndSavingLoseNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("mine.yaml", []byte("mine"), 0o644))
@@ -148,7 +148,7 @@ func TestQuittingAndSavingLoseNothing(t *testing.T) {
 	assert.True(t, over)
 }
 
-// killed is a screen whose process gets a signal as soon as something is shown.
+// sigtermScreen is a screen that sends SIGTERM to its own process as soon as anything is drawn.
 type killed struct{ tcell.SimulationScreen }
 
 func (k killed) Show() {
@@ -162,8 +162,8 @@ func TestASignalEndsTheCockpit(t *testing.T) {
 	assert.ErrorIs(t, err, cockpit.ErrInterrupted)
 }
 
-// hurried is a screen whose reader breaks a machine once the future is known, and quits when the top line says what
-// mends it.
+// autoFaultScreen is a screen that injects a fault once the forecast is ready, and quits when the status line suggests
+// a fix.
 type hurried struct {
 	tcell.SimulationScreen
 	*session.Session
@@ -190,7 +190,7 @@ func TestWhatMendsItIsSaidWithoutAnotherKey(t *testing.T) {
 	assert.True(t, h.advised)
 }
 
-// The future that one leaves by going back stays: one returns to it, and compares.
+// Rewinding keeps the abandoned timeline, so the user can return to it and compare it with the current one.
 func TestTheOtherTry(t *testing.T) {
 	f := flightOf(t)
 	press := func(keys ...string) string {
@@ -213,7 +213,7 @@ func TestTheOtherTry(t *testing.T) {
 	assert.Contains(t, press("ctrl-c"), "stopped: kubectl get pods -w")
 }
 
-// Going back twice keeps the other try that reached furthest.
+// Rewinding twice keeps the abandoned timeline that ran the longest.
 func TestGoingBackTwiceKeepsTheWholeOtherTry(t *testing.T) {
 	f := flightOf(t)
 	f.Advance(time.Minute, never)
@@ -223,7 +223,7 @@ func TestGoingBackTwiceKeepsTheWholeOtherTry(t *testing.T) {
 	assert.Contains(t, settled(t, f, 80, 24, ":", "tries", "enter"), "until 0:10  (you are here)")
 }
 
-// After an act of one's own, the scenario's remaining steps do not run, and the screen says so; unless they follow.
+// After a user command, the scenario's remaining steps do not run unless the user resumes them, and the screen says so.
 func TestAnActLeavesTheScenariosStepsBehind(t *testing.T) {
 	in, err := loadOne("node-failure")
 	require.NoError(t, err)
@@ -243,7 +243,7 @@ func TestAnActLeavesTheScenariosStepsBehind(t *testing.T) {
 	assert.Len(t, f.LeftBehind(), 1)
 }
 
-// What is broken is seen as broken at once, and the answer of a command does not keep the next one from being typed.
+// A fault shows on screen immediately, and the output of one command does not block typing the next.
 func TestTheCockpitFollowsAtOnce(t *testing.T) {
 	f := flightOf(t)
 	shown := fly(t, f, 80, 24, "down", "down", "down", "b", "enter", "s", "b", "enter", "w", "esc", "up", "l")
@@ -260,7 +260,7 @@ func TestTheCockpitFollowsAtOnce(t *testing.T) {
 	assert.Contains(t, shown[5], "playground  2:00")
 }
 
-// What was pasted is typed in the present, one command after the other, although somebody looks back meanwhile.
+// Pasted commands run one after another at the current time, even if the user views an earlier time meanwhile.
 func TestCommandsThatWaitDoNotGoBackInTime(t *testing.T) {
 	f := flightOf(t)
 	screen := newScreen(t)
@@ -276,7 +276,8 @@ func TestCommandsThatWaitDoNotGoBackInTime(t *testing.T) {
 	assert.Contains(t, text(screen), "LOOKING BACK from 1:0")
 }
 
-// A machine that is cut off is named, not those that miss it; and once it is healed, nothing more is to come of it.
+// The screen blames the isolated machine, not its peers. After healing, the forecast no longer predicts any
+// consequences.
 func TestHealingEndsWhatWasToCome(t *testing.T) {
 	thorough.Skip(t)
 	f := flightOf(t)
@@ -288,8 +289,8 @@ func TestHealingEndsWhatWasToCome(t *testing.T) {
 	assert.NotContains(t, settled(t, f, 80, 24, "h"), "NotReady")
 }
 
-// Controller managers of an old release wait for their kernels to notice that a connection is dead. The screen says
-// when that is, and not that nobody will ever lead.
+// In an old release, controller managers wait for the kernel to detect a dead connection. The forecast shows when that
+// happens, instead of claiming that no leader will ever be elected.
 func TestTheEndOfADeadConnectionIsKnown(t *testing.T) {
 	thorough.Skip(t)
 	in, err := loadOne("../../test/scenarios/testdata/field/dead-connection-ends.yaml")
@@ -301,7 +302,7 @@ func TestTheEndOfADeadConnectionIsKnown(t *testing.T) {
 	assert.Regexp(t, `in 11:32 +cp-\d takes over as controller manager`, shown)
 }
 
-// A page shows the end of what a command prints, as a terminal does, unless somebody reads further up.
+// An output page scrolls to follow a command's output, like a terminal, unless the user has scrolled up.
 func TestAPageFollowsWhatIsPrinted(t *testing.T) {
 	f := flightOf(t)
 	screen := newScreen(t)
@@ -321,7 +322,7 @@ func TestAPageFollowsWhatIsPrinted(t *testing.T) {
 	assert.Contains(t, wait(80), "n179")
 }
 
-// The top line tells of the worst trouble, what caused it and what mends it, whatever else is wrong.
+// The status line reports the worst problem, its cause and its fix, even when there are other problems.
 func TestTheTopLineNamesTheCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
@@ -355,7 +356,8 @@ func TestTheTopLineNamesTheCause(t *testing.T) {
 	}
 }
 
-// s starts the machine that the top line names, and u takes back a command together with the Ctrl-C that ended it.
+// The s key starts the machine named in the status line, and the u key undoes a command together with the Ctrl-C that
+// interrupted it.
 func TestKeysActOnWhatTheTopLineNames(t *testing.T) {
 	shown := fly(t, flightOf(t), 80, 24, "$", "fault crash worker-1", "enter", "$", "fault crash lb-1", "enter", "s")
 	assert.Contains(t, shown[6], "$ fault start lb-1")
@@ -367,8 +369,8 @@ func TestKeysActOnWhatTheTopLineNames(t *testing.T) {
 	assert.NotContains(t, shown[3], "VERSION", "what the command printed is undone, too")
 }
 
-// ] and [ stop at each event of the story in turn, also when they are pressed while time passes, and E stops there by
-// itself.
+// The ] and [ keys stop at each timeline event in turn, even while the simulation is running. The E key makes playback
+// pause at each event.
 func TestTimeStopsAtEachEventOfTheStory(t *testing.T) {
 	f := flightTo(t, "node-failure", 0)
 	screen := newScreen(t)
@@ -378,7 +380,7 @@ func TestTimeStopsAtEachEventOfTheStory(t *testing.T) {
 		return clock
 	}
 	var halted, back, there []string
-	for _, key := range []string{"E", ".", ".", ".", "."} { // at 300 times real time
+	for _, key := range []string{"E", ".", ".", ".", "."} { // speed up to 300 times real time
 		cockpit.Press(screen, key)
 	}
 	for range 6 {
@@ -390,7 +392,7 @@ func TestTimeStopsAtEachEventOfTheStory(t *testing.T) {
 	}
 	assert.Equal(t, "1:01", halted[0], "a second after the first step")
 	assert.Len(t, slices.Compact(slices.Clone(halted)), 6)
-	for _, key := range []string{"E", " "} { // [ is pressed while time passes
+	for _, key := range []string{"E", " "} { // resume playback, so that [ is pressed while the simulation is running
 		cockpit.Press(screen, key)
 	}
 	cockpit.Pass(screen, time.Second/30)
@@ -413,7 +415,7 @@ func TestTimeStopsAtEachEventOfTheStory(t *testing.T) {
 	assert.Regexp(t, `^\d+:\d\d\.\d\d\d$`, seconds(), "events follow each other within milliseconds")
 }
 
-// A link holds what was typed, whatever characters it has, and opens the same run.
+// A link encodes the typed commands, including special characters, and reopens the same run.
 func TestALinkHoldsWhatWasTyped(t *testing.T) {
 	f := flightOf(t)
 	for _, command := range []string{"fault crash worker-1", `echo "100 % & more" > '#notes'
@@ -433,7 +435,7 @@ cat '#notes'`, "kubectl scale deployment web --replicas=5"} {
 	assert.Equal(t, f.Run.Report().Log.Digest(), again.Run.Report().Log.Digest())
 }
 
-// On a control plane node, w explains the part that does not work, and not that the node is Ready.
+// On a control plane node, the w key explains the failing component, not why the Node is Ready.
 func TestWhyExplainsWhatDoesNotWork(t *testing.T) {
 	shown := fly(t, flightOf(t), 100, 40, "$", "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; fault kill etcd@cp-2",
 		"enter", ":", "0:30", "enter", "down", "w")

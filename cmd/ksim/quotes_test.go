@@ -20,7 +20,8 @@ import (
 	"ksim/internal/ui/studies"
 )
 
-// quote finds the outputs that documents show. Before each stands where it is from, one of
+// quotePattern matches the command output quoted in documents. Each quote is preceded by its source, in one of these
+// forms:
 //
 //	output of ksim run node-failure
 //	output of ksim run node-failure | sed -n '/NotReady/,/taint/p'
@@ -29,7 +30,7 @@ import (
 //	output of ksim shell node-failure
 //	the session goes on
 //
-// After the last two the lines that begin with a prompt are typed, and the rest is what the shell answers.
+// For the last two forms, lines that begin with a prompt are input and the rest is shell output.
 var (
 	quote   = regexp.MustCompile("(?s)<!-- begin: ([^\n]+) -->\n```\n(.*?)```\n<!-- end -->")
 	part    = regexp.MustCompile(`^(.*) \| sed -n '/(.+)/,/(.+)/p'$`)
@@ -40,18 +41,20 @@ var (
 
 const goesOn = "the session goes on"
 
-// comparison begins the commands that take hundreds of runs. Documents quote only those that the site has.
+// compareCommandPrefix identifies the commands that take hundreds of runs. Documents may quote only the comparisons
+// that the site includes.
 const comparison = "ksim topology compare"
 
-// slow matches quotes that take seconds each.
+// slowQuotePattern matches quotes that take several seconds each to regenerate.
 var slow = regexp.MustCompile(`^output of ksim whatif `)
 
 var comparisons = flag.Bool("comparisons", false, "with -run Documents: play the recorded runs again, for minutes")
 
 const recordedRuns = "../../internal/ui/studies/recorded.jsonl.gz"
 
-// decided returns what the comparisons of the site print, by their commands. They rest on recorded runs, so the
-// recording must have every run that they need. With -comparisons, it must also be what the simulation does today.
+// comparisonOutputs returns the output of the site's topology comparisons, keyed by command. They use recorded runs, so
+// the recording must contain every run they need. With -comparisons, the recording must also match the current
+// simulation.
 func decided(t *testing.T) map[string]string {
 	t.Helper()
 	from := studies.Recorded
@@ -76,13 +79,15 @@ func decided(t *testing.T) map[string]string {
 	return printed
 }
 
-// ownCluster is what documents call the file with the reader's own cluster, and realCluster the one that stands in.
+// ownCluster is the file name that documents use for the reader's cluster dump, and realCluster is the test file
+// substituted for it.
 const (
 	ownCluster  = "cluster.yaml"
 	realCluster = "../../internal/scenario/dump/testdata/cluster.yaml.gz"
 )
 
-// TestDocumentsShowWhatIsPrinted: the outputs in the README and in the guide are the output, but for the wall time.
+// TestDocumentsQuoteCurrentOutput checks that the output quoted in the README and the guide is up to date, ignoring
+// wall time.
 func TestDocumentsShowWhatIsPrinted(t *testing.T) {
 	known := decided(t)
 	for document, text := range documents(t) {
@@ -117,7 +122,7 @@ func TestDocumentsShowWhatIsPrinted(t *testing.T) {
 	}
 }
 
-// printedNow returns for each quote what ksim prints now.
+// currentOutputs returns the current ksim output for each quote.
 func printedNow(t *testing.T, known map[string]string, from, shown []string) []string {
 	t.Helper()
 	var printed []string
@@ -138,7 +143,7 @@ func printedNow(t *testing.T, known map[string]string, from, shown []string) []s
 	return printed
 }
 
-// outputOf runs a command, and takes from its output the lines that sed would take.
+// outputOf runs a quoted command and applies its sed or grep filter to the output.
 func outputOf(t *testing.T, known map[string]string, command string) string {
 	t.Helper()
 	lines, end := part.FindStringSubmatch(command), until.FindStringSubmatch(command)
@@ -190,7 +195,7 @@ func outputOf(t *testing.T, known map[string]string, command string) string {
 	return taken.String()
 }
 
-// linesWith returns the lines of a text that match.
+// linesWith returns the lines of text that match pattern.
 func linesWith(t *testing.T, text, pattern string) string {
 	t.Helper()
 	wanted, taken := regexp.MustCompile(pattern), ""
@@ -203,7 +208,8 @@ func linesWith(t *testing.T, text, pattern string) string {
 	return taken
 }
 
-// sessionOf types into one shell what stands after the prompts of several quotes, and returns them with its answers.
+// replayShellQuotes runs the commands of several quotes in one shell session and returns the resulting transcript of
+// each quote.
 func sessionOf(t *testing.T, args, shown []string) []string {
 	t.Helper()
 	var typed strings.Builder
@@ -215,7 +221,7 @@ func sessionOf(t *testing.T, args, shown []string) []string {
 	file := filepath.Join(t.TempDir(), "transcript")
 	streams := quiet()
 	streams.In = strings.NewReader(typed.String())
-	Main(append(args, "--transcript", file), streams) // its status is that of the last command typed
+	Main(append(args, "--transcript", file), streams) // The exit status is that of the last command and is ignored.
 	written, err := os.ReadFile(file)
 	require.NoError(t, err)
 	prompts := append(typedAt.FindAllStringIndex(string(written), -1), []int{len(written)})

@@ -20,8 +20,8 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// The cockpit at the moments that it has to make clear at once, as text. Run with -update after a change, and look at
-// what has changed as a reader who is new.
+// The terminal UI matches its golden text files at key moments. After a change, run with -update and review the diff as
+// a new user would see it.
 func TestScreensAreAsTheyWereLookedAt(t *testing.T) {
 	for i, moment := range []struct {
 		name, scenario string
@@ -47,7 +47,7 @@ func TestScreensAreAsTheyWereLookedAt(t *testing.T) {
 	}
 }
 
-// What --print prints is what a terminal of that size shows.
+// The output of --print matches what a terminal of the same size shows.
 func TestAPrintedScreenIsThatOfATerminal(t *testing.T) {
 	f := flightTo(t, "node-failure", 160*time.Second)
 	for _, size := range [][2]int{{40, 10}, {80, 24}, {200, 60}} {
@@ -55,7 +55,7 @@ func TestAPrintedScreenIsThatOfATerminal(t *testing.T) {
 	}
 }
 
-// Each view shows the time that is looked at.
+// Each view shows the cluster state at the selected time.
 func TestViewsAreAsTheyWereLookedAt(t *testing.T) {
 	f := flightTo(t, "node-failure", 160*time.Second)
 	for _, view := range []string{"pods -n default", "nodes", "events", "machines", "etcd", "story", "scenario"} {
@@ -98,7 +98,7 @@ func keysIn(words string) []string {
 	return keys
 }
 
-// Keys lead where their users expect.
+// Each key sequence opens the view that a user would expect.
 func TestKeysLeadWhereTheirUsersExpect(t *testing.T) {
 	f := flightTo(t, "quorum-loss", 100*time.Second)
 	for _, c := range []struct{ keys, sees, not string }{
@@ -130,7 +130,7 @@ func TestKeysLeadWhereTheirUsersExpect(t *testing.T) {
 	}
 }
 
-// The mouse chooses a row, looks at the time where a strip is clicked, opens what was chosen before, and presses keys.
+// A click selects a row, jumps to a time on a timeline strip, opens an already selected row, or activates a key hint.
 func TestTheMouseDoesWhatKeysDo(t *testing.T) {
 	screen := newScreen(t)
 	screen.SetSize(80, 24)
@@ -155,7 +155,7 @@ func TestTheMouseDoesWhatKeysDo(t *testing.T) {
 	assert.Contains(t, text(screen), ">worker-2")
 }
 
-// A filter hides rows, and nothing else: what a key does still takes all machines into account.
+// A filter only hides rows: shortcut keys still take all machines into account.
 func TestAFilterChangesNoCommand(t *testing.T) {
 	shown := fly(t, flightOf(t), 120, 40, "$", "fault isolate worker-1", "enter", "/", "cp-1", "enter", "b", "esc", "h")
 	assert.Contains(t, shown[6], "cut off or break cp-1, worker-1")
@@ -163,7 +163,7 @@ func TestAFilterChangesNoCommand(t *testing.T) {
 	assert.Contains(t, shown[8], "healed: worker-1 is cut off")
 }
 
-// A probe on a machine that is off sends no requests, so nothing is known of what it asks.
+// A probe on a powered-off machine sends no requests, so the state of its target is unknown.
 func TestAProbeOnAMachineThatIsOffIsSilent(t *testing.T) {
 	from := strings.Replace(textOf("playground"), "from: admin", "from: cp-1", 1)
 	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(from)})
@@ -176,14 +176,14 @@ func TestAProbeOnAMachineThatIsOffIsSilent(t *testing.T) {
 	assert.Regexp(t, `users +0:00 +now +none sent +cp-1 has no power`, shown[8])
 }
 
-// The other workers are full: nobody may read that the pods of a dead one will run elsewhere.
+// The other workers are full, so the forecast must not claim that the dead worker's pods will be rescheduled.
 func TestNobodyIsPromisedANodeThatHasNoRoom(t *testing.T) {
 	screen := settled(t, flightTo(t, "no-room", 160*time.Second), 200, 40, "esc")
 	assert.Regexp(t, `NEXT(.|\n)*wait for a node`, screen)
 	assert.NotContains(t, screen, "replaced")
 }
 
-// Workloads of the same name are told apart by their namespaces.
+// Workloads with the same name are distinguished by their namespaces.
 func TestNamesakesShowTheirNamespaces(t *testing.T) {
 	shown := fly(t, flightOf(t), 80, 24, "$", "kubectl create namespace shop", "enter", "$",
 		"kubectl create deployment web --image web -n shop", "enter", ":", "0:10", "enter")
@@ -191,7 +191,7 @@ func TestNamesakesShowTheirNamespaces(t *testing.T) {
 	assert.Regexp(t, `\n shop/web +[·#]+`, shown[8])
 }
 
-// newScreen returns a terminal without a window, until the test ends.
+// newScreen returns a simulated terminal screen that is closed when the test ends.
 func newScreen(t testing.TB) tcell.SimulationScreen {
 	t.Helper()
 	screen := tcell.NewSimulationScreen("UTF-8")

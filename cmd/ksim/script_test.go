@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"ksim": main})
 }
 
-// TestScripts runs what a person types, in testdata/script: a script's first word is the command that it is about.
+// TestScripts runs the command-line tests in testdata/script. Each file name starts with the subcommand that it tests.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
@@ -39,7 +39,7 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// cmdStatus runs a command and wants that exit status: status 2 ksim run nothing.
+// cmdStatus is a testscript command that runs a program and requires an exit status, as in "status 2 ksim run nothing".
 func cmdStatus(ts *testscript.TestScript, _ bool, args []string) {
 	err := ts.Exec(args[1], args[2:]...)
 	got := "0"
@@ -51,12 +51,13 @@ func cmdStatus(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// cmdTimeless copies a report without what differs from run to run, its wall time: timeless stdout report.txt.
+// cmdTimeless is a testscript command that copies a report without its nondeterministic wall time, as in "timeless
+// stdout report.txt".
 func cmdTimeless(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(timeless(ts.ReadFile(args[0]))), 0o644))
 }
 
-// timeless takes the wall time out of a report's verdict.
+// stripWallTime removes the wall time from a report's verdict line.
 func timeless(report string) string {
 	lines := strings.Split(report, "\n")
 	for i, line := range lines {
@@ -68,7 +69,8 @@ func timeless(report string) string {
 	return strings.Join(lines, "\n")
 }
 
-// cmdGrow makes a file of that many bytes: grow big.yaml 10000000.
+// cmdGrow is a testscript command that creates a file of at least the given size in bytes, as in "grow big.yaml
+// 10000000".
 func cmdGrow(ts *testscript.TestScript, _ bool, args []string) {
 	const line = "# a line of forty characters, and again.\n"
 	size := 0

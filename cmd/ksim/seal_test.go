@@ -11,7 +11,8 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// TestASealedDrillTellsNothing: not even after done does the cockpit say what was broken, or how it was judged.
+// TestSealedDrillRevealsNothing checks that the terminal UI never shows the fault or the grading of a sealed drill,
+// even after "done".
 func TestASealedDrillTellsNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	from, err := scenario.Builtin("node-repair")
@@ -25,7 +26,7 @@ func TestASealedDrillTellsNothing(t *testing.T) {
 	require.True(t, sealed)
 	s, err := scenario.Parse(source)
 	require.NoError(t, err)
-	for exam, ends := range map[string]string{ // any order: each by itself
+	for exam, ends := range map[string]string{ // any order: each case is checked independently
 		"": "Hand in the file ann.yaml", "week-7": "What you typed is kept for the exam. Go back to the exam",
 	} {
 		f, err := session.New(s, session.Options{Seed: 1, Drill: "play", Word: "exam.yaml", Student: "ann", Exam: exam})
@@ -35,7 +36,7 @@ func TestASealedDrillTellsNothing(t *testing.T) {
 	}
 }
 
-// untold has somebody be done with a sealed drill, and returns the screens.
+// finishSealedDrill completes a sealed drill, checks that it reveals nothing, and returns the text of the screens.
 func untold(t *testing.T, d *driver) string {
 	screen := ""
 	for _, command := range []string{"wait 10s", "done", ":scenario"} {

@@ -53,7 +53,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 			for _, change := range append(slices.Clone(original.Try), suggested) {
 				variant, _, err := playWith(name, change)
 				require.NoError(t, err, "it suggests %s", change)
-				if name != "the-dead-flag" { // whose own flag has no effect
+				if name != "the-dead-flag" { // this scenario demonstrates a flag that has no effect
 					assert.Empty(t, variant.Warnings, "it suggests %s", change)
 				}
 			}
@@ -61,7 +61,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 	}
 }
 
-// playWith runs a built-in scenario as ksim run --set does. Its error is a refusal.
+// runWithSettings runs a built-in scenario as "ksim run --set" does. An error means that the settings were rejected.
 func playWith(name string, set ...string) (scenario *scenario.Scenario, run *story.Run, err error) {
 	in, err := (&cli.Request{Set: set, Trusting: true}).LoadOne(name)
 	if err != nil {
@@ -93,7 +93,7 @@ func changesToTry(t *testing.T, s *scenario.Scenario, unchanged *story.Run) []st
 	return changes
 }
 
-// understandable matches the reasons for which one of these changes may be refused.
+// validRejection matches the acceptable reasons for rejecting a changed setting.
 var understandable = regexp.MustCompile(`^(its step ".*" needs .*, which this cluster does not have` +
 	`|the only control plane node would never reach its own API server through this load balancer, .*)$`)
 
@@ -108,7 +108,8 @@ func assertUnderstandable(t *testing.T, err error, change string) {
 	}
 }
 
-// assertTrueStory checks that a report has none of the author's statements, and that the change has reached the run.
+// assertVariantReport checks that the report of a modified scenario omits the author's claims, and that the change took
+// effect in the run.
 func assertTrueStory(t *testing.T, original, variant *scenario.Scenario, run, unchanged *story.Run) {
 	var err error
 	run.Diff, err = story.Baseline{Hurried: true, Play: func([]*scenario.Scenario, []uint64) ([]*story.Run, error) {
@@ -148,14 +149,14 @@ func assertTrueStory(t *testing.T, original, variant *scenario.Scenario, run, un
 	assertWaitsFollow(t, run, change)
 }
 
-// assertWaitsFollow checks that the events which name a changed time have waited for the new value.
+// assertWaitsUseNewValue checks that the events attributed to a changed timeout waited for the new value.
 func assertWaitsFollow(t *testing.T, run *story.Run, change scenario.Param) {
 	value := change.Value
 	switch change.Name {
 	case "leaseDurationSeconds":
 		value += "s"
 	case "node-monitor-grace-period", "pod-eviction-timeout", "renewDeadline":
-	default: // the others are rates or counts, or a pod may have its own value
+	default: // other settings are rates or counts, or can be overridden per pod
 		return
 	}
 	want, err := time.ParseDuration(value)

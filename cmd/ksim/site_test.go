@@ -28,14 +28,14 @@ questions:
      because: 'It <b>was</b> cut.'}
 `
 
-// TestSite writes the site of one small scenario, and looks at its pages.
+// TestSite generates the site for one small scenario and checks its pages.
 func TestSite(t *testing.T) {
 	thorough.Skip(t)
 	course, folder := t.TempDir(), filepath.Join(t.TempDir(), "public", "ksim")
 	require.NoError(t, os.WriteFile(filepath.Join(course, "mine.yaml"), []byte(ownScenario), 0o644))
 	assert.Contains(t, runs(t, cli.ExitOK, "site", folder, course, "--base", "https://example.org/ksim", "--engine=false"),
 		"1 scenario")
-	assert.Equal(t, 5, standsAlone(t, folder)) // the course and its lesson, too
+	assert.Equal(t, 5, standsAlone(t, folder)) // includes the course page and its lesson
 	page, err := os.ReadFile(filepath.Join(folder, "scenarios", "mine", "index.html"))
 	require.NoError(t, err)
 	assert.Contains(t, string(page), "A worker &lt;dies&gt;")
@@ -59,7 +59,8 @@ func TestSite(t *testing.T) {
 	t.Run("a machine is broken", func(t *testing.T) { breakAMachine(t, folder) })
 }
 
-// TestTheWholeSite writes the site of all built-in scenarios. Its course has the texts of the guide.
+// TestTheWholeSite generates the site for all built-in scenarios and checks that its course includes the guide's
+// chapters.
 func TestTheWholeSite(t *testing.T) {
 	thorough.Skip(t)
 	folder := filepath.Join(t.TempDir(), "public")
@@ -76,8 +77,8 @@ func TestTheWholeSite(t *testing.T) {
 	assert.Contains(t, string(decision), "Signature")
 }
 
-// standsAlone checks that every link and every file that a page loads is there, and that nothing comes from elsewhere.
-// It returns how many pages there are.
+// assertSelfContained checks that every link and resource of every page exists and that nothing is loaded from other
+// sites. It returns the number of pages.
 func standsAlone(t *testing.T, folder string) (pages int) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
@@ -102,7 +103,8 @@ func standsAlone(t *testing.T, folder string) (pages int) {
 	return pages
 }
 
-// TestASiteReplacesNothingElse: a folder with other files stays as it was, and a wrong address is refused first.
+// TestSiteDoesNotOverwriteOtherFiles checks that a directory with unrelated files is left untouched, and that an
+// invalid base URL is rejected before anything is written.
 func TestASiteReplacesNothingElse(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "thesis.txt"), nil, 0o644))
@@ -114,7 +116,8 @@ func TestASiteReplacesNothingElse(t *testing.T) {
 	assert.NoDirExists(t, folder+"/new")
 }
 
-// answerALesson answers a question wrongly. Only then is it told what was right, and why.
+// answerALesson answers a question incorrectly, and checks that the correct answer and its explanation appear only
+// afterward.
 func answerALesson(t *testing.T, folder string) {
 	t.Helper()
 	var seen []string
@@ -131,12 +134,12 @@ setTimeout(() => {
 	assert.Contains(t, seen[0], "What happens?")
 	assert.NotRegexp(t, "no power|Not quite|was cut|You got", seen[0])
 	for _, want := range []string{"no power", "Not quite. The answer is: its power goes.", "You got 0 of 1 right.",
-		"It &lt;b&gt;was&lt;/b&gt; cut."} { // as the title has it
+		"It &lt;b&gt;was&lt;/b&gt; cut."} { // HTML-escaped, as it appears in the document title
 		assert.Contains(t, seen[1], want)
 	}
 }
 
-// operate opens the page of a folder, and runs a script in it.
+// runPageScript opens a directory's index.html in a browser and runs a script in it.
 func operate(t *testing.T, folder, script string, seen any) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(folder, "index.html"))
@@ -147,7 +150,7 @@ func operate(t *testing.T, folder, script string, seen any) {
 	browsed(t, file, seen)
 }
 
-// breakAMachine presses a machine on the first page, and looks at the end of its run.
+// breakAMachine clicks a machine on the home page and checks the start and end of the resulting run.
 func breakAMachine(t *testing.T, folder string) {
 	t.Helper()
 	var seen [][]string

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/raft/dbfile"
 )
 
-// cmdSnapshot writes an etcd snapshot whose keys and values are the lines of a file: snapshot keys.txt out.db. Values
-// in YAML are stored as JSON.
+// cmdSnapshot is a testscript command that writes an etcd snapshot from a file with one key and value per line, as in
+// "snapshot keys.txt out.db". YAML values are stored as JSON.
 func cmdSnapshot(ts *testscript.TestScript, _ bool, args []string) {
 	db := raft.NewDatabase(sim.New(1), "3.6.5", func(yield func(string, []byte) bool) {
 		for line := range strings.Lines(ts.ReadFile(args[0])) {
@@ -30,7 +30,8 @@ func cmdSnapshot(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), dbfile.Write(db, nil), 0o644))
 }
 
-// cmdExample copies the first scenario of a document into a file: example whatif.md out.yaml.
+// cmdExample is a testscript command that copies the first scenario in a document to a file, as in "example whatif.md
+// out.yaml".
 func cmdExample(ts *testscript.TestScript, _ bool, args []string) {
 	page, err := os.ReadFile("../../docs/" + args[0])
 	ts.Check(err)

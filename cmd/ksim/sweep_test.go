@@ -12,7 +12,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// A shorter grace period finds a dead node as much sooner, and calls more nodes dead that work.
+// A shorter grace period detects a dead node correspondingly sooner, but marks more healthy nodes NotReady.
 func TestSweepShowsWhatASettingGivesAndCosts(t *testing.T) {
 	thorough.Skip(t)
 	t.Chdir(t.TempDir())
@@ -39,7 +39,7 @@ func TestSweepShowsWhatASettingGivesAndCosts(t *testing.T) {
 		return 0
 	}
 	notReady := columns[0].Figures[0].Name
-	assert.InDelta(t, 30, value(columns[1], notReady)-value(columns[0], notReady), 5, notReady) // looked at each 5 s
+	assert.InDelta(t, 30, value(columns[1], notReady)-value(columns[0], notReady), 5, notReady) // node status is checked every 5s
 	assert.Greater(t, value(columns[0], "false alarms (of 5)"), value(columns[1], "false alarms (of 5)"))
 
 	for _, shard := range []string{"1", "2"} {

@@ -21,8 +21,8 @@ import (
 	"ksim/internal/ui/studies"
 )
 
-// proofs say of each kind of conclusion what the runs that it names must show. lost returns the share of a probe's
-// requests that failed in one of them.
+// conclusionChecks defines, for each kind of conclusion, what the runs that it cites must show. The lost argument
+// returns the fraction of a probe's requests that failed in one of those runs.
 var proofs = []struct {
 	text *regexp.Regexp
 	hold func(lost func(run int, probe string) float64) bool
@@ -47,7 +47,7 @@ var proofs = []struct {
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.5 }},
 }
 
-// Whatever a comparison concludes is shown by the runs that it names; a policy that is not kept is the exit status.
+// Every conclusion of a comparison is supported by the runs that it cites, and a policy violation sets the exit status.
 func TestConclusionsHoldInTheRunsThatTheyName(t *testing.T) {
 	thorough.Skip(t)
 	t.Chdir(t.TempDir())
@@ -70,7 +70,7 @@ func TestConclusionsHoldInTheRunsThatTheyName(t *testing.T) {
 	run(cli.ExitOK, []string{"topology", "compare", "pair.yaml", "--failures", "1", "--budget", "0s", "-o", "json"}, &pair)
 	proved := map[int]bool{}
 	for _, s := range slices.Concat(found.Conclusions, found.Missed, pair.Conclusions) {
-		if len(s.Runs) == 0 { // it is about the rates
+		if len(s.Runs) == 0 { // a conclusion about failure rates cites no runs
 			continue
 		}
 		type traffic struct {
@@ -112,7 +112,7 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 	policy := []byte("cluster: {workers: 1}\npolicy: {writes: {recovery: 5m}}\n")
 	require.NoError(t, os.WriteFile("policy.yaml", policy, 0o644))
 	require.NoError(t, os.WriteFile("rates.yaml", []byte("machine: {perYear: often}\n"), 0o644))
-	for want, args := range map[string][]string{ // any order: each is checked alone
+	for want, args := range map[string][]string{ // any order: each case is checked independently
 		`--failures: 5, want 1 to 4`:                      {"single", "--failures", "5"},
 		`unknown value "text"`:                            {"single", "-o", "text"},
 		`unknown topology "stacked-9"`:                    {"stacked-9"},
@@ -132,7 +132,7 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 	}
 }
 
-// Where nothing fails by itself, planned work alone may miss a policy.
+// Planned maintenance alone can violate a policy, even if all failure rates are zero.
 func TestAPolicyCanBeMissedThroughPlannedWorkAlone(t *testing.T) {
 	thorough.Skip(t)
 	t.Chdir(t.TempDir())
@@ -148,8 +148,8 @@ func TestAPolicyCanBeMissedThroughPlannedWorkAlone(t *testing.T) {
 	assert.Regexp(t, `one.yaml is without API writes for [\d to]+ minutes a year; its\s+policy\s+allows\s+1\.`, out.String())
 }
 
-// The document names its command and the checksum of that command's output. A run that it cites gives its number, and
-// the settings of a file and of --set reach the runs.
+// The HTML report states its command and the checksum of that command's output. A cited run reproduces its number, and
+// settings from the file and from --set apply to the runs.
 func TestTheDocumentToSignCanBeChecked(t *testing.T) {
 	thorough.Skip(t)
 	t.Chdir(t.TempDir())
@@ -184,8 +184,8 @@ func TestTheDocumentToSignCanBeChecked(t *testing.T) {
 	assert.InDelta(t, run.Traffic[0].P50, slow.Write.P50, 1e-6)
 }
 
-// agreeWithWhatIsPublished checks the decisions of the site against the guidance and the measurements that
-// docs/decisions.md names, and so the sentences there around the quoted output.
+// assertMatchesPublishedGuidance checks the site's comparisons against the guidance and measurements cited in
+// docs/decisions.md, and thereby the prose around the output quoted there.
 func agreeWithWhatIsPublished(t *testing.T, decisions []studies.Decision) {
 	t.Helper()
 	of := map[string]*outage.Review{}
@@ -201,13 +201,13 @@ func agreeWithWhatIsPublished(t *testing.T, decisions []studies.Decision) {
 	}
 	assert.Contains(t, of["stacked-or-external"].Answer.Verdict, "The answer is open")
 
-	// A write at a follower costs two round trips in etcd. The probe pays two to the balancer, and one behind it.
+	// A write to an etcd follower takes two round trips. The probe adds two to the load balancer and one behind it.
 	zones := of["distant-zones"].Topologies
 	assert.InDelta(t, 5*0.048, zones[2].Notable()[0].Write.P50-zones[0].Notable()[0].Write.P50, 0.02)
 	assert.Empty(t, zones[1].Guidance)
 	assert.NotEmpty(t, zones[2].Guidance)
 
-	// The real etcd took 285 ms for steady writes with this disk, and the real API server 210 to 480 ms.
+	// With this disk, steady writes took 285 ms on real etcd and 210 to 480 ms on a real API server.
 	disks := of["slow-disks"].Topologies
 	assert.InDelta(t, 0.35, disks[2].Notable()[0].Write.P50, 0.15)
 	assert.NotEmpty(t, disks[1].Guidance)
@@ -218,7 +218,7 @@ func agreeWithWhatIsPublished(t *testing.T, decisions []studies.Decision) {
 	assert.Greater(t, fast.PerYear, 10*usual.PerYear)
 	assert.Contains(t, of["fast-failover"].Answer.Verdict, "trade-off")
 
-	// With a proxy on each node, people outside depend on one machine, and the workers do not.
+	// With a proxy on each node, external clients depend on a single machine, but workers do not.
 	assert.Greater(t, minutes("own-balancers", 3, outage.Write), 5*minutes("own-balancers", 0, outage.Write))
 	assert.Less(t, minutes("own-balancers", 3, outage.Heartbeat), 1.5*minutes("own-balancers", 0, outage.Heartbeat))
 }

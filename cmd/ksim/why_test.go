@@ -14,18 +14,18 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// crime is a command that alone can have led to what is asked about.
+// rootCauseCase pairs a command with an object whose state only that command can explain.
 type crime struct {
-	command string // the first of them, if there are several
+	command string // the command that should be blamed; the first one, if there are several
 	asked   string
-	after   time.Duration // from the command to the question
-	masters bool          // it takes three control plane nodes
+	after   time.Duration // delay between the command and the query
+	masters bool          // the case needs three control plane nodes
 }
 
-// newLeader stands for the etcd member that was elected last.
+// newLeader is a placeholder for the most recently elected etcd leader.
 const newLeader = "new leader"
 
-// crimes are done to worker-1, to the API, or to who leads.
+// rootCauseCases are faults that target worker-1, the API, or a current leader.
 var crimes = []crime{
 	{command: "fault crash worker-1", asked: "node/worker-1", after: time.Minute},
 	{command: "ssh worker-1 systemctl stop kubelet", asked: "no/worker-1", after: time.Minute},
@@ -59,18 +59,18 @@ var crimes = []crime{
 		asked: "lease/kube-system/kube-controller-manager"},
 }
 
-// innocent are commands that cannot have led to any of that.
+// unrelatedCommands cannot cause the effect queried in any of the rootCauseCases.
 var innocent = []string{"kubectl get nodes", "fault crash worker-2", "fault slow-disk worker-2 3ms",
 	"fault skew-clock worker-3 1s", "fault slow-link worker-2 worker-3 20ms", "fault heal worker-3",
 	"fault start worker-2", "kubectl get pods -A", "ssh worker-3 systemctl restart kubelet", "kubectl cordon worker-3"}
 
-// harmless are commands that befall the victim and change nothing by the time of the crime.
+// harmlessCommands affect worker-1, but their effects are over before the real fault is injected.
 var harmless = []string{"fault heal", "fault slow-disk worker-1 3ms", "fault slow-link worker-1 cp-1 5ms",
 	"fault kill kube-proxy@worker-1", "ssh worker-1 systemctl restart kubelet", "fault pause worker-1 --for 1s",
 	"fault pause kubelet@worker-1 --for 500ms"}
 
-// TestWhyNamesTheGuiltyCommand plays sequences of commands of which only one can have led to what is asked about, and
-// asks why.
+// TestWhyBlamesCorrectCommand runs command sequences in which only one command can have caused the queried effect, and
+// checks that "why" names it.
 func TestWhyNamesTheGuiltyCommand(t *testing.T) {
 	sequences := len(crimes)
 	if *longer {
@@ -106,7 +106,8 @@ func TestWhyNamesTheGuiltyCommand(t *testing.T) {
 	}
 }
 
-// sequenceOf writes a scenario in which a crime stands among innocent commands, some in one script with it.
+// generateScenario returns a scenario that mixes the case's command with unrelated ones, sometimes within the same
+// script.
 func sequenceOf(c *crime, random *rand.Rand) string {
 	at := 20 * time.Second
 	var steps strings.Builder

@@ -6,7 +6,7 @@ import "ksim/internal/scenario"
 // can reach the scenario with Unwrap while importers cannot.
 type Handle struct{ parsed *scenario.Scenario }
 
-// Wrap returns the handle of a scenario.
+// Wrap returns a Handle that holds the parsed scenario s.
 func Wrap(s *scenario.Scenario) Handle { return Handle{parsed: s} }
 
 // Unwrap returns the scenario in a value that embeds a Handle, or nil for a zero Handle.

@@ -19,14 +19,14 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// clusters holds sandbox and playground, which ksim shell and ksim play open when no scenario is named. They have no
-// steps and are not part of the library.
+// clusters holds the sandbox and playground scenarios, which "ksim shell" and "ksim play" open when no scenario is
+// named. They have no steps and are not part of the scenario library.
 //
 //go:embed clusters/*.yaml
-var clusters embed.FS // never written to
+var clusters embed.FS // read-only
 
-// Find returns the file of a scenario. It tries the library first, then the file system, then sandbox and playground.
-// The error for an unknown name suggests similar names.
+// Find returns the source file of a scenario. It tries the scenario library first, then the file system, then the
+// embedded sandbox and playground scenarios. The error for an unknown name suggests similar names.
 func Find(nameOrPath string) (scenario.Source, error) {
 	if slices.Contains(scenario.Builtins(), nameOrPath) {
 		return scenario.Builtin(nameOrPath)
@@ -53,7 +53,8 @@ func IsFile(nameOrPath string) bool {
 	return strings.ContainsRune(nameOrPath, filepath.Separator) || strings.Contains(filepath.Base(nameOrPath), ".")
 }
 
-// fileError is an error of the file system, worded for users. errors.Is still finds fs.ErrNotExist and the like in it.
+// fileError is a file system error with a user-friendly message. It wraps the cause, so errors.Is still matches
+// fs.ErrNotExist and similar errors.
 type fileError struct {
 	place string
 	cause error
@@ -62,8 +63,9 @@ type fileError struct {
 func (e *fileError) Error() string { return e.place + ": " + files.Reason(e.cause) }
 func (e *fileError) Unwrap() error { return e.cause }
 
-// ReadFile reads a file, or the Kubernetes objects in the files of a folder. A sealed drill is unpacked. wanted
-// describes the expected file for error messages, as in "a scenario file".
+// ReadFile reads a file or, if name is a directory, the Kubernetes objects in the files it contains. A sealed drill (an
+// obfuscated exercise file) is unsealed. wanted describes the expected file for error messages, as in "a scenario
+// file".
 func ReadFile(name, wanted string) (scenario.Source, error) {
 	data, err := files.Read(name, files.Most)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -85,7 +87,8 @@ func ReadFile(name, wanted string) (scenario.Source, error) {
 	return scenario.Source{Name: name, Data: data, Open: openerIn(filepath.Dir(name))}, nil
 }
 
-// openerIn returns a function that reads files in a folder. It follows symbolic links, but never out of the folder.
+// openerIn returns a function that reads files in the given directory. The function follows symbolic links only if they
+// stay inside that directory.
 func openerIn(folder string) func(name string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
 		root, err := os.OpenRoot(folder)
@@ -122,8 +125,8 @@ func Topology(nameOrPath string) (*scenario.Topology, error) {
 	return topology, nil
 }
 
-// Settings parses NAME=VALUE pairs as --set takes them. If the value of topology is a path, it is replaced by the
-// cluster section of that file. Giving one name two different values is an error.
+// ParseSettings parses the NAME=VALUE arguments of the --set flag. If the value of "topology" is a path, it is replaced
+// by the cluster section of that file. Giving one name two different values is an error.
 func Settings(pairs []string) ([]scenario.Param, error) {
 	var params []scenario.Param
 	for _, pair := range pairs {

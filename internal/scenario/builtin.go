@@ -18,7 +18,7 @@ import (
 	"ksim/scenarios"
 )
 
-// Themes returns the themes of the built-in scenarios, in the order of the course. Each is a folder.
+// Themes returns the themes of the built-in scenarios, in course order. Each theme is a directory of scenario files.
 func Themes() []string {
 	return []string{"nodes", "maintenance", "upgrade", "backup", "ha", "etcd", "surprises"}
 }
@@ -33,20 +33,20 @@ func Builtins() []string {
 	return names
 }
 
-// BuiltinsOf returns the names of a theme's scenarios, sorted.
+// BuiltinsInTheme returns the sorted names of the built-in scenarios in a theme.
 func BuiltinsOf(theme string) []string {
 	files, err := fs.Glob(scenarios.Files, theme+"/*.yaml")
 	if err != nil {
-		panic(err) // cannot fail: the pattern is sound
+		panic(err) // cannot fail: the glob pattern is valid
 	}
 	for i, file := range files {
 		files[i] = strings.TrimSuffix(path.Base(file), ".yaml")
 	}
-	slices.Sort(files) // "a-b.yaml" comes before "a.yaml", and "a" before "a-b"
+	slices.Sort(files) // sort again without the extension: "a-b.yaml" sorts before "a.yaml", but "a" before "a-b"
 	return files
 }
 
-// Builtin returns the file of a built-in scenario. Its error suggests the nearest names.
+// Builtin returns the source file of a built-in scenario. The error for an unknown name suggests similar names.
 func Builtin(name string) (Source, error) {
 	for _, theme := range Themes() {
 		if !slices.Contains(BuiltinsOf(theme), name) {
@@ -58,21 +58,21 @@ func Builtin(name string) (Source, error) {
 	return Source{}, UnknownScenario(name)
 }
 
-// Summary is what a list says of a built-in scenario. Its JSON is the interface of ksim list.
+// Summary describes a built-in scenario in a listing. Its JSON form is the output of "ksim list".
 type Summary struct {
 	Name      string   `json:"name"`
 	Level     string   `json:"level"`
 	Title     string   `json:"title"`
 	Claims    []string `json:"claims"`
 	Theme     string   `json:"theme"`
-	Minutes   int      `json:"minutes"`   // of virtual time; at least that, where steps wait for something
-	Questions bool     `json:"questions"` // there are some
-	Drill     bool     `json:"drill"`     // it can be played as one
+	Minutes   int      `json:"minutes"`   // length in minutes of virtual time; a lower bound if steps wait for conditions
+	Questions bool     `json:"questions"` // true if the scenario has quiz questions
+	Drill     bool     `json:"drill"`     // true if the scenario can be run as a graded drill
 	Lesson    string   `json:"-"`
 }
 
-// Summaries returns the built-in scenarios in the order in which they are best read: by theme, what is easy first, then
-// by claim.
+// Summaries returns the built-in scenarios in recommended reading order: by theme, then by difficulty, then by claim
+// number.
 func Summaries() ([]Summary, error) {
 	var all []Summary
 	for _, theme := range Themes() {
@@ -97,13 +97,13 @@ func Summaries() ([]Summary, error) {
 	return all, nil
 }
 
-// Chapter is a part of the course: scenarios with questions, and after them drills.
+// Chapter is one part of the course: lessons, which are scenarios with questions, followed by drills.
 type Chapter struct {
 	Title           string
 	Lessons, Drills []string
 }
 
-// Guide returns the chapters of docs/guide, with the scenarios that each of them names, in its order.
+// Guide returns the chapters of docs/guide, each with the scenarios it mentions, in order.
 func Guide() []Chapter {
 	return []Chapter{
 		{"A cluster, and what is in it", []string{"crash-or-delete"}, []string{"node-repair"}},
@@ -124,12 +124,12 @@ func Guide() []Chapter {
 	}
 }
 
-// Course returns the chapters of the guide, and after them a chapter for each level with all other scenarios that have
-// questions or are drills.
+// Course returns the chapters of the guide, followed by one chapter per difficulty level with all remaining lessons and
+// drills.
 func Course() []Chapter {
 	all, err := Summaries()
 	if err != nil {
-		panic(err) // cannot fail: tests read all of them
+		panic(err) // cannot fail: tests parse every built-in scenario
 	}
 	chapters := Guide()
 	taken := map[string]bool{}
@@ -154,8 +154,8 @@ func Course() []Chapter {
 	return chapters
 }
 
-// summarize reads only the parts of a file that a list needs, which takes a tenth of the time. A part begins with a key
-// at the edge.
+// summarize builds a Summary by parsing only the top-level sections that it needs, which is about ten times faster than
+// a full parse. A section starts at an unindented key.
 func summarize(from Source) (*Summary, error) {
 	parts, text := map[string]bool{}, string(from.Data)
 	begins := append(atEdge.FindAllStringSubmatchIndex(text, -1), []int{len(text)})
@@ -189,13 +189,13 @@ func summarize(from Source) (*Summary, error) {
 		Lesson: c.Lesson}, nil
 }
 
-// Levels returns the levels of scenarios, the easiest first.
+// Levels returns the difficulty levels of scenarios, easiest first.
 func Levels() []string { return []string{"beginner", "intermediate", "advanced"} }
 
-// IsManifest reports whether a file holds Kubernetes objects: it says of what version and kind they are, and is no
+// IsManifest reports whether data looks like Kubernetes objects: it has an apiVersion or kind key and is not a
 // scenario.
 func IsManifest(data []byte) bool {
-	isScenario := bytes.Contains(data, []byte("ksim")) && ofScenario.Match(data) // files may have 60 MiB
+	isScenario := bytes.Contains(data, []byte("ksim")) && ofScenario.Match(data) // try the cheap substring test first, since files can be 60 MiB
 	return !isScenario && ofObject.Match(data)
 }
 
@@ -206,8 +206,8 @@ var (
 	ofObject   = regexp.MustCompile(`(?m)^\s*[{[]?\s*["']?(apiVersion|kind)["']?\s*:`)
 )
 
-// FromManifests makes the scenario of files with Kubernetes objects: they are applied to the default cluster, and what
-// they make must come up. It is written as a file would have it, so that it is checked and saved as any other. Its
+// FromManifests builds a scenario that applies the given Kubernetes manifests to the default cluster and expects their
+// workloads to become ready. The scenario is generated as YAML text, so it is validated and saved like any other. The
 // error is a *source.Problems.
 func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	first := files[0].Name
@@ -248,7 +248,7 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	}{{"steps", steps}, {"expect", expected}} {
 		list, err := json.Marshal(section.list)
 		if err != nil {
-			return nil, err // cannot fail: there is only text in it
+			return nil, err // cannot fail: only strings are marshaled
 		}
 		text += section.key + ": " + string(list) + "\n"
 	}
@@ -256,7 +256,8 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	return Parse(from, set...)
 }
 
-// comesUp returns the condition that an object of the manifests has come up, "" for what does not run.
+// readyCondition returns a CEL condition that holds when the named workload is ready, or "" if the resource is not a
+// workload.
 func comesUp(plural, namespace, name string) string {
 	which := fmt.Sprintf("o, o.metadata.name == %q && o.metadata.namespace == %q", name, namespace)
 	switch plural {

@@ -18,15 +18,15 @@ import (
 	"ksim/sim/raft"
 )
 
-// flagIssue is something to say about a flag: wrong, or accepted without effect.
+// flagIssue is an error or warning about a component flag that is invalid or has no effect.
 type flagIssue struct {
-	index   int // of the flag
+	index   int // index of the flag in its component's flag list
 	message string
-	onValue bool // about its value
+	onValue bool // true if the issue concerns the flag's value rather than its name
 	warning bool
 }
 
-// flagSetOf returns the flags of a component in a release.
+// flagSetOf returns the flag set of a component in the given Kubernetes release.
 func flagSetOf(component string, release *api.Release) *controlplane.Flags {
 	switch component {
 	case "etcd":
@@ -57,8 +57,8 @@ func flagNames(release *api.Release) []string {
 	return names
 }
 
-// componentsWithFlag returns the components that have a flag in a release. If none has, it returns those that have it
-// in other releases, so that the check of their flags can say when it came or went.
+// componentsWithFlag returns the components that have the named flag in a release. If none does, it returns the
+// components that have it in other releases, so that validation can report when the flag was added or removed.
 func componentsWithFlag(name string, release *api.Release) []string {
 	var modelling, accepting []string
 	for _, component := range Components() {
@@ -72,7 +72,7 @@ func componentsWithFlag(name string, release *api.Release) []string {
 		}
 	}
 	if len(modelling) > 0 && meansTheSameEverywhere(name) {
-		return modelling // on the others it would only give a warning
+		return modelling // setting the flag on components that ignore it would only cause a warning
 	}
 	components := append(modelling, accepting...)
 	if len(components) > 0 {
@@ -86,7 +86,7 @@ func componentsWithFlag(name string, release *api.Release) []string {
 	return components
 }
 
-// meansTheSameEverywhere reports whether one value of a flag makes sense for all components that have the flag.
+// isSharedFlag reports whether a single value of the flag makes sense for every component that has it.
 func meansTheSameEverywhere(flag string) bool {
 	return slices.Contains([]string{"leader-elect", leaseDurationFlag, renewDeadlineFlag, retryPeriodFlag,
 		"leader-elect-resource-lock", "leader-elect-resource-namespace", "kube-api-qps", "kube-api-burst",
@@ -112,7 +112,7 @@ func (s *Scenario) flagValue(component, name string) string {
 
 const tolerationAdvice = "pods now stay on a lost node for their tolerationSeconds: try --set tolerationSeconds=60"
 
-// flagSuccessors says what replaces the flags that releases have removed.
+// flagSuccessors maps flags that Kubernetes has removed to advice on their replacement.
 var flagSuccessors = map[string]string{
 	podEvictionTimeoutFlag:  tolerationAdvice,
 	"enable-taint-manager":  tolerationAdvice,
@@ -125,8 +125,8 @@ var flagSuccessors = map[string]string{
 	"network-plugin":        "the container runtime now reads the CNI configuration",
 }
 
-// missingFlag explains that a release does not have a flag of api.VersionedFlags: when it came, or when it went and
-// what replaces it.
+// describeMissingFlag explains why a release lacks a flag from api.VersionedFlags: it names the release that added the
+// flag, or the release that removed it and its replacement.
 func missingFlag(component, name string, release *api.Release) string {
 	text := fmt.Sprintf("%s %s has no flag %q", component, release.MinorVersion(), name)
 	for _, flag := range api.VersionedFlags() {
@@ -141,8 +141,8 @@ func missingFlag(component, name string, release *api.Release) string {
 	return text
 }
 
-// ignoredEvictionFlags warns of a component's flags for the kind of eviction that the cluster does not use: by
-// --pod-eviction-timeout, or by taints and tolerations. The real programs ignore them without a word.
+// ignoredEvictionFlags returns warnings for flags that configure the eviction mechanism that the cluster does not use,
+// either --pod-eviction-timeout or taint-based eviction. The real components ignore such flags silently.
 func ignoredEvictionFlags(component string, release *api.Release, all Flags) []flagIssue {
 	byTimeout := func() bool {
 		var argv []string
@@ -172,7 +172,7 @@ func ignoredEvictionFlags(component string, release *api.Release, all Flags) []f
 	return issues
 }
 
-// checkComponentFlags has the flags of a component parsed by the component itself.
+// checkComponentFlags validates a component's flags with that component's own flag parser.
 func checkComponentFlags(component string, release *api.Release, flags []spec.Flag) []flagIssue {
 	if component == "etcd" {
 		return checkEtcdFlags(flags)
@@ -212,7 +212,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 	return issues
 }
 
-// checkEtcdFlags parses each flag by itself, then all together, for limits that they set each other.
+// checkEtcdFlags parses each etcd flag separately, then all of them together to check constraints between flags.
 func checkEtcdFlags(flags []spec.Flag) []flagIssue {
 	var issues []flagIssue
 	var argv []string
@@ -240,7 +240,7 @@ func checkEtcdFlags(flags []spec.Flag) []flagIssue {
 	return issues
 }
 
-// lastPart is what pflag says about the value, without the names of Go's functions.
+// flagErrorText returns a pflag error message with Go function names, such as "strconv.ParseInt:", removed.
 func lastPart(err error) string {
 	text := err.Error()
 	for _, noise := range []string{"strconv.ParseInt: ", "strconv.ParseUint: ", "strconv.ParseBool: ", "time: "} {

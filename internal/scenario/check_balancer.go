@@ -15,10 +15,10 @@ import (
 	"ksim/sim/lb/kubevip"
 )
 
-// Limits of load balancers. chosen.
+// Limits on load balancer settings. They are ksim's own, not taken from upstream.
 const (
 	maxBalancers = 2
-	leastInter   = 100 * time.Millisecond // more frequent health checks would take up most of a run's time
+	leastInter   = 100 * time.Millisecond // more frequent health checks would dominate the simulation's running time
 )
 
 // balancerDefaults returns the defaults of a kind of load balancer, and the names of the settings that it accepts.
@@ -33,21 +33,22 @@ func balancerDefaults(kind spec.Kind, in *LoadBalancer) (lb *spec.LoadBalancer, 
 	case spec.KubeVIP:
 		return &spec.LoadBalancer{On: spec.OnControlPlanes}, "on lease balance"
 	case spec.DNS:
-		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl" // chosen: the default of most DNS providers
-	case spec.AWS: // "Health checks for your target groups", 2022
+		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl" // An estimate of the default TTL of most DNS providers; not measured.
+	case spec.AWS: // defaults from the AWS guide "Health checks for your target groups" (2022)
 		return &spec.LoadBalancer{Check: "tcp", Inter: 30 * time.Second, Fall: 3, Rise: 3, Hairpin: spec.HairpinFails},
 			cloudSettings
-	case spec.Azure: // "Load Balancer health probes": the least that it allows
+	case spec.Azure: // the minimum values allowed by the Azure guide "Load Balancer health probes"
 		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinFails},
 			cloudSettings
-	case spec.GCP: // gcloud compute health-checks create
+	case spec.GCP: // defaults of "gcloud compute health-checks create"
 		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinItself},
 			cloudSettings
 	}
 	return nil, ""
 }
 
-// proxyDefaults is balancerDefaults for a proxy on each node; the values are kubespray's (v2.28).
+// proxyDefaults returns the defaults and accepted settings of a per-node proxy. The values are those of kubespray
+// v2.28.
 func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
 	switch proxy {
 	case "haproxy":
@@ -59,9 +60,9 @@ func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
 	return &spec.LoadBalancer{Proxy: "nginx", Timeout: 10 * time.Minute}, "proxy timeout failTimeout"
 }
 
-// haproxyDefaults is balancerDefaults for haproxy, with or without keepalived's check script.
+// haproxyDefaults returns the defaults and accepted settings of HAProxy, with or without keepalived's check script.
 func haproxyDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
-	// haproxy's own defaults are inter 2s, fall 3, rise 2 (configuration manual 5.2).
+	// HAProxy defaults to inter 2s, fall 3 and rise 2 (configuration manual, section 5.2).
 	lb = &spec.LoadBalancer{On: cmp.Or(on, spec.OnMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
 		Timeout: time.Hour, Count: 1}
 	settings = "on check inter fall rise timeout nopreempt advertInt priority"
@@ -77,18 +78,19 @@ func haproxyDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, 
 	return lb, settings + " count zones"
 }
 
-// checkLoadBalancer fills in the load balancer. By default there is one if there are several control plane nodes.
+// checkLoadBalancer validates the load balancer settings and stores them in the cluster spec. By default, a cluster has
+// a load balancer only if it has several control plane nodes.
 func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	b := cmp.Or(in.LoadBalancer, &LoadBalancer{Off: s.ControlPlanes <= 1})
 	if b.Off {
 		return
 	}
 	kind := cmp.Or(spec.Kind(b.Kind), spec.HAProxy)
-	if b.Kind == "" && b.On == string(spec.OnControlPlanes) { // as kubeadm's ha-considerations.md has it
+	if b.Kind == "" && b.On == string(spec.OnControlPlanes) { // the setup described in kubeadm's ha-considerations.md
 		kind = spec.Keepalived
 	}
 	lb, settings := balancerDefaults(kind, b)
-	if lb == nil { // the decoder has reported the kind
+	if lb == nil { // the decoder has already reported the unknown kind
 		return
 	}
 	c.checkBalancerSettings(b, kind, strings.Fields(settings))
@@ -116,7 +118,8 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	}
 }
 
-// checkVRRP fills in how keepalived moves the shared address, and refuses these settings if no address is shared.
+// checkVRRP validates keepalived's VRRP settings and stores them in the cluster spec. It rejects them if the cluster
+// has no virtual IP.
 func (c *checker) checkVRRP(b *LoadBalancer, s *spec.Cluster) {
 	lb := s.LoadBalancer
 	if lb.On == spec.OnMachines && !s.Shared() {
@@ -128,17 +131,18 @@ func (c *checker) checkVRRP(b *LoadBalancer, s *spec.Cluster) {
 		return
 	}
 	lb.AdvertInt = c.wholeSeconds(b.AdvertInt, "advertInt", 0)
-	if lb.AdvertInt > 255*time.Second { // the field of a VRRPv2 advertisement has one byte
+	if lb.AdvertInt > 255*time.Second { // the interval field of a VRRPv2 advertisement is one byte
 		c.wrong(b.AdvertInt, "advertInt: %s, want 1s to 255s", Duration(lb.AdvertInt))
 	}
-	// The other machines need a lower priority, and 255 is reserved for the owner of the address (RFC 3768).
+	// The backup machines need a lower priority, and 255 is reserved for the address owner (RFC 3768).
 	lb.Priority = ptr.Deref(b.Priority, 0)
 	if b.Priority != nil && (lb.Priority < 2 || lb.Priority > 254) {
 		c.wrong(b.Priority, "priority: %d, want 2 to 254", lb.Priority)
 	}
 }
 
-// checkScript fills in keepalived's check script. The defaults are those of kubeadm's ha-considerations.md.
+// checkKeepalivedScript validates the settings of keepalived's check script and stores them in lb. The defaults come
+// from kubeadm's ha-considerations.md.
 func (c *checker) checkScript(b *LoadBalancer, lb *spec.LoadBalancer) {
 	in := cmp.Or(b.Script, &CheckScript{})
 	lb.Script = spec.Script{Interval: c.wholeSeconds(in.Interval, "interval", 3*time.Second), Fall: ptr.Deref(in.Fall, 10),
@@ -153,7 +157,8 @@ func (c *checker) checkScript(b *LoadBalancer, lb *spec.LoadBalancer) {
 	}
 }
 
-// checkKubeVIP fills in kube-vip's settings, and refuses clusters that cannot have it.
+// checkKubeVIP validates kube-vip's settings and stores them in the cluster spec. It rejects clusters that cannot run
+// kube-vip.
 func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.Cluster) {
 	in, e := cmp.Or(b.Lease, &Lease{}), kubevip.Defaults().Election
 	e.LeaseDuration = c.wholeSeconds(in.Duration, "duration", e.LeaseDuration)
@@ -177,7 +182,8 @@ func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.Cluster) {
 	}
 }
 
-// wholeSeconds returns a setting that its program reads as a number of seconds, or the default.
+// wholeSeconds returns a duration setting that must be a positive whole number of seconds. It returns the default if
+// the setting is unset or invalid, and reports an error in the latter case.
 func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time.Duration) time.Duration {
 	if given != nil && (*given <= 0 || *given%time.Second != 0) {
 		c.wrong(given, "%s: %s, want whole seconds, 1s or more", what, Duration(*given))
@@ -186,16 +192,16 @@ func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time
 	return ptr.Deref(given, otherwise)
 }
 
-// checkStreaks refuses a fall or a rise below 1.
+// checkFallAndRise rejects health check thresholds (fall and rise) below 1.
 func (c *checker) checkStreaks(fall, rise *int) {
-	for what, count := range map[string]*int{"fall": fall, "rise": rise} { // any order: problems are sorted
+	for what, count := range map[string]*int{"fall": fall, "rise": rise} { // any order: problems are sorted before they are reported
 		if count != nil && *count < 1 {
 			c.wrong(count, "%s: %d, want 1 or more", what, *count)
 		}
 	}
 }
 
-// checkBalancerSettings refuses the settings that belong to other kinds of load balancers.
+// checkBalancerSettings rejects settings that do not apply to the given kind of load balancer.
 func (c *checker) checkBalancerSettings(b *LoadBalancer, kind spec.Kind, allowed []string) {
 	node := c.Place(b)
 	if node == nil {
@@ -209,7 +215,7 @@ func (c *checker) checkBalancerSettings(b *LoadBalancer, kind spec.Kind, allowed
 	}
 }
 
-// checkBalancerValues refuses the values that no load balancer can have.
+// checkBalancerValues rejects values that are invalid for every kind of load balancer.
 func (c *checker) checkBalancerValues(b *LoadBalancer) {
 	if count := ptr.Deref(b.Count, 1); count < 1 || count > maxBalancers {
 		c.wrong(b.Count, "count: %d, want 1 or %d", count, maxBalancers)
@@ -220,7 +226,7 @@ func (c *checker) checkBalancerValues(b *LoadBalancer) {
 		}
 	}
 	c.checkStreaks(b.Fall, b.Rise)
-	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} { // any order: the same
+	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} { // any order: problems are sorted before they are reported
 		if length != nil && *length == 0 {
 			c.wrong(length, "%s: 0, want more than 0", what)
 		}

@@ -2,7 +2,7 @@ package scenario
 
 import "strings"
 
-// checkClients reads the recording of real clients.
+// checkClients loads and validates the recorded traffic of real clients, such as kubectl, that a saved session replays.
 func (c *checker) checkClients() {
 	if c.Clients == "" {
 		return

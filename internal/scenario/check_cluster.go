@@ -19,42 +19,42 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Limits and defaults of clusters that no source prescribes. chosen.
+// Cluster limits and defaults. Unless noted otherwise, they are ksim's own, not taken from upstream.
 const (
-	maxWorkers       = 5000 // Kubernetes' stated limit of nodes
+	maxWorkers       = 5000 // the documented maximum number of nodes in a Kubernetes cluster
 	maxMembers       = 9
 	defaultWorkers   = 2
-	defaultHA        = 3 // control plane nodes and etcd machines where there are several
+	defaultHA        = 3 // default number of control plane nodes and etcd machines in HA topologies
 	defaultLatency   = 500 * time.Microsecond
 	defaultJitter    = 200 * time.Microsecond
 	defaultZoneDelay = time.Millisecond
 	defaultFsync     = time.Millisecond
 )
 
-// Components lists the components that take flags.
+// Components returns the names of the Kubernetes components whose flags a scenario can set.
 func Components() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", "kubelet"}
 }
 
-// Release returns the Kubernetes release of the cluster with its patch: v1.36.0.
+// Release returns the cluster's full Kubernetes version, such as "v1.36.0".
 func (s *Scenario) Release() string { return s.release().Version() }
 
 func (s *Scenario) release() *api.Release {
 	release, err := api.ParseRelease(s.Spec.Kubernetes)
 	if err != nil {
-		panic(err) // cannot fail: it was checked
+		panic(err) // cannot fail: the version was validated during parsing
 	}
 	return release
 }
 
-// IsIn reports whether the cluster runs a release, however that is written.
+// RunsRelease reports whether the cluster runs the given Kubernetes release, in any accepted notation.
 func (s *Scenario) IsIn(kubernetes string) bool {
 	release, err := api.ParseRelease(kubernetes)
 	return err == nil && release.Version() == s.Release()
 }
 
-// WithDefault returns the scenario as it would be with another default release. That is the scenario itself if its
-// file, a parameter or a dump names the release.
+// WithDefaultRelease returns the scenario reparsed with a different default Kubernetes release. It returns s unchanged
+// if the file, a parameter or a cluster dump specifies the release.
 func (s *Scenario) WithDefault(kubernetes string) (*Scenario, error) {
 	if s.Cluster.Kubernetes != "" || s.Dump != nil || s.IsIn(kubernetes) {
 		return s, nil
@@ -66,12 +66,12 @@ func (s *Scenario) WithDefault(kubernetes string) (*Scenario, error) {
 	from.Release = kubernetes
 	other, err := parse(from, s.set, s.seed)
 	if err == nil {
-		other.Seed = s.Seed // the command line may have set it
+		other.Seed = s.Seed // keep the seed, which the command line may have overridden
 	}
 	return other, err
 }
 
-// checkCluster fills in Spec.
+// checkCluster validates the cluster section and builds Scenario.Spec from it.
 func (c *checker) checkCluster() {
 	in := &c.Cluster
 	s := &spec.Cluster{Kubernetes: fmt.Sprintf("v1.%d", api.DefaultMinor), Install: spec.Kubeadm, Zones: in.Zones,
@@ -112,7 +112,7 @@ func (c *checker) checkCluster() {
 	c.checkAddons(in, s)
 }
 
-// checkAddons refuses what kubeadm's add-ons cannot have.
+// checkAddons rejects settings that are incompatible with kubeadm's add-ons.
 func (c *checker) checkAddons(in *Cluster, s *spec.Cluster) {
 	s.Addons = in.Addons
 	switch {
@@ -158,7 +158,7 @@ func (c *checker) checkTopology(in *Cluster, s *spec.Cluster) {
 	}
 }
 
-// countMachines returns how many machines of a kind there are.
+// countMachines returns the validated number of machines in m, or the default if m is unset or invalid.
 func (c *checker) countMachines(m *Machines, what string, otherwise int) int {
 	if !m.Given {
 		return otherwise
@@ -170,7 +170,7 @@ func (c *checker) countMachines(m *Machines, what string, otherwise int) int {
 	return m.Count
 }
 
-// checkPlace checks the name and the zone of a machine that a list has.
+// checkMachineEntry validates the name and zone of one entry in a list of machines.
 func (c *checker) checkPlace(seen map[string]bool, name, zone *string) {
 	c.unique(seen, name, "machine")
 	if problems := validation.IsDNS1123Label(*name); *name != "" && problems != nil {
@@ -228,7 +228,7 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 		worker := spec.Worker{Name: w.Name, Zone: w.Zone, CPU: string(w.CPU), Memory: string(w.Memory), Pods: ptr.Deref(w.Pods, 0)}
 		if len(w.Labels) > 0 {
 			worker.Labels = map[string]string{}
-			for key, value := range w.Labels { // any order: into a map
+			for key, value := range w.Labels { // any order: the labels are copied into a map
 				worker.Labels[key] = string(value)
 			}
 			for _, e := range metav1validation.ValidateLabels(worker.Labels, field.NewPath("labels")) {
@@ -242,7 +242,7 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 	}
 }
 
-// checkFlags looks up every flag in its component's release.
+// checkFlags validates every component flag against the cluster's Kubernetes release.
 func (c *checker) checkFlags(in *Cluster, s *spec.Cluster) {
 	node := c.Place(&in.Flags)
 	release, err := api.ParseRelease(s.Kubernetes)
@@ -257,7 +257,7 @@ func (c *checker) checkFlags(in *Cluster, s *spec.Cluster) {
 		}
 		pairs := component.Value.Pairs
 		issues := checkComponentFlags(component.Key.Text, release, in.Flags[component.Key.Text])
-		if !c.origin.Builtin || len(c.set) > 0 { // the-dead-flag sets an ignored flag on purpose
+		if !c.origin.Builtin || len(c.set) > 0 { // the built-in scenario "the-dead-flag" sets an ignored flag on purpose
 			issues = append(issues, ignoredEvictionFlags(component.Key.Text, release, in.Flags)...)
 		}
 		for _, issue := range issues {

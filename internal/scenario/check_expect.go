@@ -16,7 +16,8 @@ import (
 	"ksim/sim/shell"
 )
 
-// checkExpectations checks what must hold: in the scenario, and in the parts of a drill, whose times are their own.
+// checkExpectations validates the scenario's expectations and a drill's grading entries. Times in grading entries are
+// not checked against the scenario's duration, because drills have their own clock.
 func (c *checker) checkExpectations() {
 	seen := map[string]bool{}
 	for i := range c.Expect {
@@ -39,12 +40,14 @@ func (c *checker) checkExpectations() {
 	}
 }
 
-// Verb is one of the five verbs of an expectation.
+// Verb pairs an expectation keyword (eventually, always, never, finally or that) with its condition.
 type Verb struct {
 	Name      string
 	Condition *Condition
 }
 
+// Verbs returns all five keywords of the expectation with their conditions. In a valid expectation, exactly one
+// condition is non-empty.
 func (e *Expectation) Verbs() []Verb {
 	return []Verb{{"eventually", &e.Eventually}, {"always", &e.Always}, {"never", &e.Never}, {"finally", &e.Finally},
 		{"that", &e.That}}
@@ -91,7 +94,7 @@ func (c *checker) checkExpectation(e *Expectation, seen map[string]bool, at *sou
 	}
 }
 
-// checkTimes reports times of an expectation that lie after the end of the run.
+// checkTimes reports an error if an expectation refers to a time after the end of the run.
 func (c *checker) checkTimes(e *Expectation) {
 	if c.end == 0 {
 		return
@@ -108,7 +111,7 @@ func (c *checker) checkTimes(e *Expectation) {
 	}
 }
 
-// names lists what a reference may name.
+// namesOf returns the name of each element of list.
 func namesOf[T any](list []T, name func(*T) string) []string {
 	var names []string
 	for i := range list {
@@ -117,7 +120,7 @@ func namesOf[T any](list []T, name func(*T) string) []string {
 	return names
 }
 
-// named reports a reference to something that does not exist.
+// checkReference reports an error if a non-empty reference is not one of the given names.
 func (c *checker) named(reference *string, key, what string, names []string) {
 	if *reference != "" && !slices.Contains(names, *reference) {
 		c.wrong(reference, "%s: no %s %q%s; there are: %s", key, what, *reference, source.Suggest(*reference, names),
@@ -168,7 +171,8 @@ func (c *checker) checkQuestions() {
 	}
 }
 
-// checkClaims checks what a question says about each of its choices.
+// checkChoiceEvidence validates a question's "holds" conditions and "prints" patterns, which must have one entry per
+// choice.
 func (c *checker) checkClaims(q *Question) {
 	for i := range q.Holds {
 		c.checkCondition(&q.Holds[i].Condition)
@@ -192,8 +196,8 @@ func (c *checker) checkClaims(q *Question) {
 	}
 }
 
-// checkChoiceTimes checks the times that the choices of a question name. measurable has the names of the expectations
-// that have a time.
+// checkChoiceTimes validates the times listed for a question's choices. measurable holds the names of the "eventually"
+// expectations, the only ones that yield a time.
 func (c *checker) checkChoiceTimes(q *Question, measurable []string) {
 	switch {
 	case len(q.Times) == 0:
@@ -206,7 +210,7 @@ func (c *checker) checkChoiceTimes(q *Question, measurable []string) {
 	}
 }
 
-// checkMeasured checks a question whose answer is a time measured in the run.
+// checkMeasured validates a question whose answer is a duration measured during the run.
 func (c *checker) checkMeasured(q *Question) {
 	if c.Place(&q.Choices) != nil || q.Answer != nil {
 		c.wrong(&q.Measured, "measured: the answer is a time from the run, so leave out choices and answer")
@@ -218,9 +222,9 @@ func (c *checker) checkMeasured(q *Question) {
 	}
 }
 
-// checkDrill checks the parts that ksim drill and ksim check play.
+// checkDrill validates the sections that "ksim drill" and "ksim check" use.
 func (c *checker) checkDrill() {
-	c.end = 0 // what comes after done has a clock of its own
+	c.end = 0 // steps that run after the learner types "done" are not limited by the scenario's duration
 	if c.TimeLimit != nil && *c.TimeLimit == 0 {
 		c.wrong(c.TimeLimit, "timeLimit: 0, want more than 0")
 	}
@@ -266,7 +270,8 @@ func (c *checker) checkDrill() {
 	}
 }
 
-// Believed warns of what a drill grades although only the API says so.
+// SpoofableGradeWarnings returns a warning for each grading condition that relies only on API object fields, which a
+// learner could write directly, rather than on the cluster's real behavior.
 func (s *Scenario) Believed() []source.Problem {
 	var all []source.Problem
 	language := condition.New(s.ConditionNames())

@@ -38,14 +38,15 @@ func (c *checker) checkFiles() {
 	}
 }
 
-// directories are on every machine, and so are those above them: hier(7), and where ksim installs files.
+// standardDirs lists directories that exist on every machine, along with their parents: those of hier(7) and those
+// where ksim installs files.
 var directories = [...]string{"/bin", "/etc/etcd", "/etc/kubernetes/manifests", "/etc/kubernetes/pki/etcd",
 	"/etc/systemd/system", "/home", "/mnt", "/opt", "/root/.kube", "/srv", ManifestDir, "/usr/bin", "/usr/local/bin",
 	"/var/lib/containerd", "/var/lib/etcd", "/var/lib/kubelet", "/var/log", "/var/tmp"}
 
-// checkPlaces sees to it that each file of a machine has a place of its own, which is no directory.
+// checkFilePaths verifies that each of a machine's files has a unique path that is not a directory.
 func (c *checker) checkPlaces(files []source.Pair) {
-	why := map[string]string{} // directories, and why they are some
+	why := map[string]string{} // maps each known directory to the reason it exists, for error messages
 	holds := func(dir, because string) {
 		for ; why[dir] == ""; dir = path.Dir(dir) {
 			why[dir] = because
@@ -54,7 +55,7 @@ func (c *checker) checkPlaces(files []source.Pair) {
 	for _, dir := range directories {
 		holds(dir, " of the machine")
 	}
-	names := map[string]string{} // by place
+	names := map[string]string{} // maps each resolved path to the first file name that refers to it
 	for _, file := range files {
 		name := file.Key.Text
 		if names[FilePath(name)] == "" {
@@ -76,10 +77,10 @@ func (c *checker) checkPlaces(files []source.Pair) {
 	}
 }
 
-// Beside returns the files of the scenario's folder that were read for it.
+// ReferencedFiles returns the files that were read from the scenario's directory while parsing it.
 func (s *Scenario) Beside() []string { return s.beside }
 
-// beside reads a file of the scenario's folder that is not an etcd snapshot.
+// readTextFile reads a file from the scenario's directory, and reports an error if it is an etcd snapshot.
 func (c *checker) beside(at *source.Node, name string) (data []byte, ok bool) {
 	if data, ok = c.readBeside(at, name); ok && dump.IsSnapshot(data) {
 		c.Problems.At(at, "%q is an etcd snapshot, which can only be the state of a cluster; want cluster: {from: %s}", name,
@@ -89,7 +90,8 @@ func (c *checker) beside(at *source.Node, name string) (data []byte, ok bool) {
 	return data, ok
 }
 
-// readBeside reads a file of the scenario's folder.
+// readReferencedFile reads a file from the scenario's directory. On failure it reports a problem at the given node and
+// returns false.
 func (c *checker) readBeside(at *source.Node, name string) (data []byte, ok bool) {
 	if !filepath.IsLocal(name) || strings.Contains(name, `\`) {
 		c.Problems.At(at, "%q is outside the scenario's folder; paths are relative to it and stay in it", name)
@@ -112,10 +114,12 @@ func (c *checker) readBeside(at *source.Node, name string) (data []byte, ok bool
 	return data, true
 }
 
-// ManifestDir is where the scenario's manifests lie on the administrator's machine. chosen: out of the home directory.
+// ManifestDir is the directory on the admin machine that holds the scenario's manifests. It is deliberately outside the
+// home directory.
 const ManifestDir = "/tmp/scenario"
 
-// FilePath returns where a file of the section files lies: relative names are in the home directory.
+// FilePath returns the absolute path of an entry in the "files" section. Relative names are resolved against the home
+// directory.
 func FilePath(name string) string {
 	if path.IsAbs(name) {
 		return path.Clean(name)

@@ -14,17 +14,18 @@ import (
 	"ksim/sim/api"
 )
 
-// checkManifests reads every manifest as the API server will: known kinds, known fields, valid objects.
+// checkManifests validates every manifest as the API server would, checking for unknown kinds, unknown fields and
+// invalid objects.
 func (c *checker) checkManifests() {
-	namespaces := []string{"default", "kube-node-lease", "kube-public", "kube-system"} // those that every cluster has
+	namespaces := []string{"default", "kube-node-lease", "kube-public", "kube-system"} // namespaces that exist in every cluster
 	var custom []*api.Resource
 	release, err := api.ParseRelease(c.Spec.Kubernetes)
 	if err != nil {
-		return // told already
+		return // checkCluster has already reported the invalid version
 	}
 	check := func(file, name, text string, place func(int) (int, int)) {
 		c.Bundle = append(c.Bundle, Manifest{Name: name, Text: text})
-		if c.vetted() && len(c.Traffic) == 0 { // checkTraffic needs the Services
+		if c.vetted() && len(c.Traffic) == 0 { // prevalidated manifests are parsed only if checkTraffic needs their Services
 			return
 		}
 		m := &manifestChecker{problems: &source.Problems{File: file}, notes: &c.notes, place: place,
@@ -56,40 +57,42 @@ func (c *checker) checkManifests() {
 	}
 }
 
-// notInPath is what a path in a command line would need quotes for.
+// unsafePathChars matches characters that would require quoting in a shell command.
 var notInPath = regexp.MustCompile(`[^\w.-]+`)
 
-// isPath reports whether a manifest is a path, not text.
+// isPath reports whether an entry of the "manifests" section is a file path rather than inline YAML.
 func isPath(text string) bool {
 	return !strings.Contains(text, "\n") && !strings.Contains(text, ": ") &&
 		(strings.HasSuffix(text, ".yaml") || strings.HasSuffix(text, ".yml") || strings.HasSuffix(text, ".json"))
 }
 
-// manifestChecker checks the documents of one text of Kubernetes YAML.
+// manifestChecker validates the documents in one Kubernetes YAML manifest.
 type manifestChecker struct {
-	typed    bool // a step applies the file, so that its user sees the warnings of kubectl
+	typed    bool // true if a step applies the file, in which case kubectl itself prints warnings
 	problems *source.Problems
-	notes    *notes // what is sound, and has no effect
+	notes    *notes // collects warnings about settings that are valid but have no effect
 	release  *api.Release
-	place    func(offset int) (line, column int) // of an offset of the text; nil: the text is a file of its own
+	place    func(offset int) (line, column int) // converts an offset in text to a position in the scenario file; nil if text is a separate file
 	text     string
-	root     *source.Node // of the document
-	start    int          // offset of the document in the text
+	root     *source.Node // root node of the current document
+	start    int          // offset of the current document in text
 	document string
-	// namespaces are those that exist when the document is applied.
+	// namespaces lists the namespaces that exist at the time the current document is applied.
 	namespaces *[]string
-	services   *[]*corev1.Service // that were found
-	custom     []*api.Resource    // that manifests before this one define
-	defined    []*api.Resource    // that this one defines
+	services   *[]*corev1.Service // the Services found so far
+	custom     []*api.Resource    // custom resources defined by earlier manifests
+	defined    []*api.Resource    // custom resources defined by this manifest
 }
 
+// DocumentSeparator matches the "---" line that separates YAML documents.
 var DocumentSeparator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?$`)
 
-// maxDocuments is how many documents a text may have. chosen: ten times what whole distributions have.
+// maxDocuments limits the number of YAML documents in one manifest. A heuristic: about ten times the size of a complete
+// Kubernetes distribution's manifests.
 const maxDocuments = 5000
 
 func (m *manifestChecker) check(text string) {
-	text = strings.TrimPrefix(text, "\ufeff") // a byte order mark
+	text = strings.TrimPrefix(text, "\ufeff") // strip a byte order mark
 	m.text = text
 	start := 0
 	cuts := append(DocumentSeparator.FindAllStringIndex(text, -1), []int{len(text), len(text)})
@@ -116,7 +119,7 @@ func stripComments(text string) string {
 	return strings.Join(kept, "\n")
 }
 
-// at reports a problem at a line and column of the document.
+// errorAt reports a problem at the given line and column of the current document.
 func (m *manifestChecker) at(line, column int, format string, args ...any) {
 	message := format
 	if len(args) > 0 {
@@ -126,7 +129,7 @@ func (m *manifestChecker) at(line, column int, format string, args ...any) {
 	m.problems.Add(line, column, "%s", message)
 }
 
-// position turns a line and column of the document into those of the file.
+// position converts a line and column in the current document to a line and column in the file.
 func (m *manifestChecker) position(line, column int) (int, int) {
 	offset := m.start + source.Offset(m.document, line, column)
 	if m.place != nil {
@@ -161,8 +164,8 @@ func (m *manifestChecker) checkDocument() {
 	m.checkObject(raw)
 }
 
-// noteFile warns about parts of a file that have no effect if a step applies it. It does not report errors, because the
-// scenario may want the API server to refuse the file.
+// warnAboutFile warns about parts of a file that would have no effect if a step applied it. It reports no errors,
+// because the scenario may intend the API server to reject the file.
 func (c *checker) noteFile(name string, at *source.Node, text FileText) {
 	release, err := api.ParseRelease(c.Spec.Kubernetes)
 	if err != nil || !strings.HasSuffix(name, ".yaml") && !strings.HasSuffix(name, ".yml") ||
@@ -177,17 +180,17 @@ func (c *checker) noteFile(name string, at *source.Node, text FileText) {
 	m.check(text.Text)
 }
 
-// notes collects warnings about things that are accepted but have no effect. Each warning appears once, with all its
-// places.
+// warningSet collects warnings about settings that are accepted but have no effect. Duplicates are merged into one
+// warning that lists all locations.
 type notes struct{ list []note }
 
 type note struct {
-	key string // what is the same thing
+	key string // warnings with the same key are merged
 	source.Problem
-	also []source.Problem // further places
+	also []source.Problem // further occurrences of the same warning
 }
 
-// add notes a thing at a place.
+// add records a warning, merging it with an earlier one that has the same key.
 func (n *notes) add(key string, p source.Problem) {
 	for i := range n.list {
 		if n.list[i].key == key {
@@ -198,10 +201,11 @@ func (n *notes) add(key string, p source.Problem) {
 	n.list = append(n.list, note{key: key, Problem: p})
 }
 
-// maxAlso is how many further places a warning names. chosen: enough to find the others by searching the file.
+// maxOtherLocations limits how many additional locations a warning lists. A heuristic: enough for the user to find the
+// rest by searching the file.
 const maxAlso = 8
 
-// warnings returns the texts of the warnings, in the order in which they were found.
+// warnings returns the merged warnings in the order in which they were found.
 func (n *notes) warnings() []source.Problem {
 	var list []source.Problem
 	for _, one := range n.list {

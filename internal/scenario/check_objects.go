@@ -22,7 +22,7 @@ import (
 	"ksim/sim/node/containerd/images"
 )
 
-// checkObject checks the object of a document, or each of a List.
+// checkObject validates the object in the current document, or each item if it is a List.
 func (m *manifestChecker) checkObject(raw map[string]any) {
 	apiVersion, kind := m.root.Get("apiVersion"), m.root.Get("kind")
 	if apiVersion == nil || kind == nil {
@@ -69,7 +69,7 @@ func (m *manifestChecker) checkObject(raw map[string]any) {
 	}
 }
 
-// define notes which kinds a definition makes for the manifests that follow.
+// registerCRD records the kind that a CustomResourceDefinition defines, so that later manifests can use it.
 func (m *manifestChecker) define(u *unstructured.Unstructured, kind *source.Node) {
 	d, _, err := crd.Read(u)
 	if err != nil || d.Preferred() == nil {
@@ -115,15 +115,15 @@ func (m *manifestChecker) checkItems(raw map[string]any) {
 	m.root = list
 }
 
-// note adds a warning about something that is valid but has no effect.
+// warn adds a warning about a setting that is valid but has no effect.
 func (m *manifestChecker) note(key string, at *source.Node, format string, args ...any) {
 	line, column := m.position(at.Line, at.Column)
 	m.notes.add(key, source.Problem{File: m.problems.File, Line: line, Column: column,
 		Message: fmt.Sprintf(format, args...)})
 }
 
-// decode reads the object strictly and returns nil if that fails. A value of the wrong type is reported and left out,
-// so that later mistakes are found too.
+// decode strictly decodes a Kubernetes object and returns nil on failure. Values of the wrong type are reported and
+// removed, so that later errors are found as well.
 func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.Object {
 	mapping.Convert(raw)
 	good := true
@@ -155,8 +155,8 @@ func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.O
 	}
 }
 
-// tellMisfits reports the values that are no such thing as their fields want, and takes them out. They are those that
-// fail without all others, too: not every error names its field.
+// reportInvalidValues reports and removes values that cannot be decoded into their fields. Because not every decoding
+// error names its field, it finds them by decoding each value in isolation.
 func (m *manifestChecker) tellMisfits(mapping *api.Mapping, raw map[string]any) (found bool) {
 	var wrong string
 	fails := func(part any) bool {
@@ -178,7 +178,7 @@ func (m *manifestChecker) tellMisfits(mapping *api.Mapping, raw map[string]any) 
 	return found
 }
 
-// wantedType is in errors about a value of another JSON type.
+// typeMismatchPattern extracts the expected type from a JSON type mismatch error.
 var wantedType = regexp.MustCompile(`unmarshal .* of type (\S+)$`)
 
 func (m *manifestChecker) misfit(path []string, wrong string) {
@@ -198,8 +198,9 @@ func (m *manifestChecker) misfit(path []string, wrong string) {
 	m.atNode(node, "%s: %s%s", strings.ReplaceAll(strings.Join(path, "."), ".[", "["), what, wrong)
 }
 
-// misfits takes out the values with which alone the whole fails, and tells their paths: keys, and indices as [0]. It
-// returns true, and does nothing, if that holds of from itself, whatever is in it.
+// removeInvalidValues removes each value below from that makes decoding fail on its own, and calls report with its path
+// of keys and "[0]"-style indexes. If from itself is invalid regardless of its contents, it returns true and changes
+// nothing.
 func misfits(from any, fails func(whole any) bool, tell func(path []string)) (itself bool) {
 	below := func(key string, value any, alone func(any) bool) (misfit bool) {
 		if value == nil || !alone(value) {
@@ -238,7 +239,8 @@ func misfits(from any, fails func(whole any) bool, tell func(path []string)) (it
 
 var indices = regexp.MustCompile(`\[\d+\]`)
 
-// finding warns about a field that ksim ignores. It returns false if the release does not know the field.
+// reportFinding warns about a field that ksim ignores. If the field does not exist in the release, it reports an error
+// and returns false.
 func (m *manifestChecker) finding(mapping *api.Mapping, f *fields.Finding) bool {
 	node := m.root
 	parent, last := "", f.Path
@@ -259,9 +261,9 @@ func (m *manifestChecker) finding(mapping *api.Mapping, f *fields.Finding) bool 
 	return true
 }
 
-// unknownKind says why a kind cannot be stored, and what can.
+// reportUnknownKind explains why the cluster does not serve a kind and suggests alternatives.
 func (m *manifestChecker) unknownKind(apiVersion, kind *source.Node) {
-	var elsewhere, kinds, siblings []string // versions that have the kind, all kinds, those of the version
+	var elsewhere, kinds, siblings []string // other API versions that serve the kind; all kinds; the kinds in the requested API version
 	for _, r := range api.Resources() {
 		versions := m.release.Versions(r)
 		if r.GVK.Kind == kind.Text {
@@ -304,7 +306,8 @@ func (m *manifestChecker) unknownKind(apiVersion, kind *source.Node) {
 	}
 }
 
-// span words the releases that have something.
+// describeReleaseRange says in which Kubernetes minor releases an API was added and removed. last is 0 if it has not
+// been removed.
 func span(first, last int) string {
 	switch {
 	case last == 0:
@@ -317,7 +320,7 @@ func span(first, last int) string {
 
 var quotedPath = regexp.MustCompile(`"([^"]+)"$`)
 
-// strictProblem reports an unknown or duplicate field of an object where it stands.
+// reportStrictError reports an unknown or duplicate field at its position in the document.
 func (m *manifestChecker) strictProblem(message string, object reflect.Type) {
 	node := m.root
 	if path := quotedPath.FindStringSubmatch(message); path != nil {
@@ -335,7 +338,7 @@ func (m *manifestChecker) strictProblem(message string, object reflect.Type) {
 	m.atNode(node, "%s", message)
 }
 
-// yamlBooleans are the words that YAML 1.1, which Kubernetes reads, takes for booleans.
+// yamlBooleans lists the words that are booleans in YAML 1.1, the version that Kubernetes parses.
 const yamlBooleans = " y yes on true n no off false "
 
 func isBoolean(n *source.Node) bool {
@@ -364,7 +367,8 @@ func (m *manifestChecker) validate(res *api.Resource, obj api.Object) {
 	}
 }
 
-// checkTopology notes annotations that ask for endpoints nearby (pkg/apis/core/v1 annotation_key_constants.go, v1.36).
+// checkTopologyHints warns about Service annotations that request topology-aware routing, which ksim does not model
+// (pkg/apis/core/v1 annotation_key_constants.go, v1.36).
 func (m *manifestChecker) checkTopology() {
 	annotations := m.lookup("metadata.annotations")
 	if annotations == nil {
@@ -377,7 +381,7 @@ func (m *manifestChecker) checkTopology() {
 	}
 }
 
-// checkBehaviours reads the annotations container.ksim.dev/NAME of a pod or pod template.
+// checkBehaviorAnnotations validates the container.ksim.dev/NAME annotations of a pod or pod template.
 func (m *manifestChecker) checkBehaviours() {
 	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
 		annotations := m.lookup(path + "metadata.annotations")
@@ -441,7 +445,8 @@ func (m *manifestChecker) checkHook(path string, command *source.Node, kind stri
 	}
 }
 
-// checkUnplayed warns about containers that must end (init containers, Jobs) but whose command ksim does not run.
+// checkUnsimulatedCommands warns about containers that must run to completion (init containers and Job containers) but
+// whose command ksim cannot run.
 func (m *manifestChecker) checkUnplayed(kind string) {
 	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
 		for _, list := range []string{"initContainers", "containers"} {
@@ -461,11 +466,12 @@ func (m *manifestChecker) checkUnplayed(kind string) {
 	}
 }
 
-// ends reports whether a container of the pod at a path ends by itself, or says itself what it does.
+// hasKnownBehavior reports whether ksim can run a container's command, or an annotation specifies the container's
+// behavior. path locates the pod within the object.
 func (m *manifestChecker) ends(container *source.Node, path string) bool {
 	name := container.Get("name")
 	if name == nil {
-		return true // and wrong
+		return true // the missing name is reported by object validation
 	}
 	if annotations := m.lookup(path + "metadata.annotations"); annotations != nil &&
 		annotations.Get(containerd.AnnotationPrefix+name.Text) != nil {
@@ -482,7 +488,7 @@ func (m *manifestChecker) ends(container *source.Node, path string) bool {
 	return containerd.Foreign(argv) == ""
 }
 
-// lookup returns the node at exactly that path, nil if there is none.
+// lookup returns the YAML node at the given dot-separated path, or nil if there is none.
 func (m *manifestChecker) lookup(path string) *source.Node {
 	n := m.root
 	for _, key := range strings.Split(path, ".") {

@@ -12,14 +12,14 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// maxLoad is how many writes a second a load may have. chosen: beyond it the processors of a real member matter, and
-// ksim does not model them.
+// maxWritesPerSecond limits the background write load on etcd. A heuristic: above this rate a real member's CPU becomes
+// significant, and ksim does not model it.
 const maxLoad = 2000
 
-// delayFields is Delay as a plain struct.
+// delayFields is Delay without its methods, so that it is decoded as a plain struct.
 type delayFields Delay
 
-// DecodeNode reads a duration, or {p50, p99}.
+// DecodeNode decodes a Delay from either a duration or a {p50, p99} map.
 func (t *Delay) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.Map {
 		d.Decode(n, (*delayFields)(t))
@@ -28,20 +28,20 @@ func (t *Delay) DecodeNode(d *source.Decoder, n *source.Node) {
 	d.DecodeValue(n, &t.P50)
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Delay.
 func (t *Delay) Schema() map[string]any {
 	return source.OrParameter(source.DurationSchema(), source.Schema(reflect.TypeFor[delayFields]()))
 }
 
-// checkSpeed fills in the network, the disks and the load.
+// checkPerformance validates the network, disk and load settings and stores them in the cluster spec.
 func (c *checker) checkSpeed(in *Cluster, s *spec.Cluster) {
 	net, n := &in.Network, &s.Network
 	n.Jitter, n.LossPerMillion = ptr.Deref(net.Jitter, defaultJitter), int64(net.Loss)
 	s.Fsync, s.FsyncP99 = c.checkDelay(&in.Disk.Fsync, "fsync", defaultFsync, in.Disk.P99)
-	near, far := net.P99, net.P99 // a p99 beside both times belongs to each that it fits
+	near, far := net.P99, net.P99 // network.p99 applies to latency, to betweenZones, or to both, whichever it is consistent with
 	if between := ptr.Deref(net.BetweenZones.P50, defaultZoneDelay); net.BetweenZones.P50 != nil && net.Latency.P50 == nil {
 		near = nil
-	} else if between == 0 || ptr.Deref(far, 0) < between { // 0 means that latency counts between zones, too
+	} else if between == 0 || ptr.Deref(far, 0) < between { // a betweenZones of 0 means that latency also applies between zones
 		far = nil
 	}
 	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)
@@ -62,7 +62,8 @@ func (c *checker) checkSpeed(in *Cluster, s *spec.Cluster) {
 	}
 }
 
-// checkDistances warns of a time that does not count where its author probably expects it.
+// warnIneffectiveLatency warns when the latency or betweenZones setting does not apply where the author probably
+// expects it to.
 func (c *checker) checkDistances(net *Network, s *spec.Cluster) {
 	all, n := s.Machines(), s.Network
 	zoned := slices.ContainsFunc(all, func(m spec.Machine) bool { return m.Zone != all[0].Zone })
@@ -76,7 +77,8 @@ func (c *checker) checkDistances(net *Network, s *spec.Cluster) {
 	}
 }
 
-// checkDelay returns the median and the p99 of a time, 0 for no p99. beside is the p99 that is written next to it.
+// checkDelay validates a Delay and returns its median and p99, where a p99 of 0 means none. siblingP99 is the p99 key
+// of the enclosing section, used if the Delay has none of its own.
 func (c *checker) checkDelay(t *Delay, what string, otherwise time.Duration, beside *time.Duration) (
 	median, p99 time.Duration) {
 	given := t.P99

@@ -13,27 +13,28 @@ import (
 	"ksim/sim/shell"
 )
 
-// Defaults of the format, as docs/scenarios.md describes them.
+// Default values of scenario fields, as documented in docs/scenarios.md.
 const (
 	AfterLastStep      = 2 * time.Minute
 	DefaultWhenTimeout = 10 * time.Minute
 
-	// DrillLimit is how long the prompt of a drill is open at most, unless timeLimit says otherwise.
+	// DefaultDrillTimeLimit is the virtual time that a learner has to solve a drill, unless the scenario sets timeLimit.
 	DrillLimit = time.Hour
 )
 
-// MaxLength is how long a run may last, in virtual time. chosen: a month, which takes half a minute.
+// MaxDuration is the longest virtual time that a run may last. A heuristic: simulating a month takes about half a
+// minute.
 const MaxLength = 30 * 24 * time.Hour
 
-// checkLength reports a time beyond MaxLength, which would take too long to simulate.
+// checkMaxDuration rejects a duration above MaxDuration, which would take too long to simulate.
 func (c *checker) checkLength(key string, length *time.Duration) {
 	if length != nil && *length > MaxLength {
 		c.wrong(length, "%s: %s, want at most %s (30 days)", key, Duration(*length), Duration(MaxLength))
 	}
 }
 
-// StepTimeLimit is how long a step may take where no duration says when the run ends. chosen: longer than whatever ends by
-// itself, and over in a moment.
+// StepTimeLimit is how long a step may run in a scenario that sets no duration. A heuristic: longer than any command
+// that terminates on its own, yet quick to simulate.
 const StepTimeLimit = time.Hour
 
 func (c *checker) machineNames() []string {
@@ -55,7 +56,7 @@ func (c *checker) hasMachine(name string) bool {
 
 func (c *checker) checkSteps() {
 	seen := map[string]bool{}
-	var last time.Duration // the earliest time when the last step can begin
+	var last time.Duration // the earliest possible start time of the most recent step
 	c.end = ptr.Deref(c.Duration, 0)
 	for i := range c.Steps {
 		s := &c.Steps[i]
@@ -77,7 +78,7 @@ func (c *checker) checkSteps() {
 	slices.SortStableFunc(c.Notes, func(a, b Note) int { return cmp.Compare(a.At, b.At) })
 }
 
-// checkStep checks a step that begins at last or later, and moves last on.
+// checkStep validates a step that starts no earlier than *last, and advances *last to the step's earliest start time.
 func (c *checker) checkStep(s *Step, last *time.Duration) {
 	if s.Name == "" {
 		s.Name = FirstLine(s.Run)
@@ -101,10 +102,10 @@ func (c *checker) checkStep(s *Step, last *time.Duration) {
 	}
 	c.typed = append(c.typed, s.Run)
 	if s.Exit.Status != 0 {
-		return // the step expects to fail, so its mistakes are intended
+		return // the step is expected to fail, so errors in its commands are intentional
 	}
 	for _, issue := range shell.Check(s.Run, c.Spec, c.typed...) {
-		if s.Exit.Any { // it may fail, as in a saved session, but hardly because of a typing error
+		if s.Exit.Any { // the step may fail, as in a saved session, but a typo is still worth a warning
 			c.warn(&s.Run, issue.Offset, "%s", issue.Message)
 			continue
 		}
@@ -139,8 +140,8 @@ func (c *checker) checkStart(s *Step, last *time.Duration) {
 	*last = max(*last, *s.At)
 }
 
-// checkBeforeEnd reports a step that begins after the end of the run, and warns of one that begins right there. given
-// is the time that the file has.
+// checkBeforeEnd rejects a step that starts after the end of the run, and warns about one that starts exactly at the
+// end. given is the field in the file at which the problem is reported.
 func (c *checker) checkBeforeEnd(key string, given *time.Duration, begins time.Duration) {
 	switch end := c.end; {
 	case given == nil || end == 0 || begins < end:
@@ -152,7 +153,7 @@ func (c *checker) checkBeforeEnd(key string, given *time.Duration, begins time.D
 	}
 }
 
-// allTimed reports whether the time of every step is known before the run.
+// allStepsTimed reports whether every step has a fixed start time.
 func (s *Scenario) allTimed() bool {
 	for _, step := range s.Steps {
 		if step.At == nil {
@@ -162,6 +163,7 @@ func (s *Scenario) allTimed() bool {
 	return true
 }
 
+// FirstLine returns the first line of text, ignoring leading whitespace.
 func FirstLine(text string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	return line

@@ -18,19 +18,19 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Defaults of probes: the period is chosen.
+// Default probe settings. The one-second interval is ksim's own choice, not taken from upstream.
 const (
 	trafficTimeout       = 10 * time.Second
 	trafficLate          = time.Second
 	DefaultProbeInterval = time.Second
 )
 
-// ServiceRef is what a probe of a Service asks for.
+// ServiceRef identifies the Service, and optionally the port, that a probe sends requests to.
 type ServiceRef struct{ Namespace, Name, Port string }
 
 func (t *ServiceRef) String() string { return t.Namespace + "/" + t.Name }
 
-// ParseServiceRef reads "name", "namespace/name", either with ":port" behind it; the port is a number or a name.
+// ParseServiceRef parses "name" or "namespace/name", optionally followed by ":port". The port is a number or a name.
 func ParseServiceRef(text string) (ServiceRef, error) {
 	t := ServiceRef{Namespace: metav1.NamespaceDefault}
 	rest, port, hasPort := strings.Cut(text, ":")
@@ -53,7 +53,8 @@ func ParseServiceRef(text string) (ServiceRef, error) {
 	return t, nil
 }
 
-// PortOf returns the port of a Service that the target names, the first one if it names none.
+// PortOf returns the Service port that the reference names, or the first port if it names none. It returns an error if
+// the port does not exist or is not TCP.
 func (t *ServiceRef) PortOf(service *corev1.Service) (*corev1.ServicePort, error) {
 	var ports []string
 	for i := range service.Spec.Ports {
@@ -71,7 +72,8 @@ func (t *ServiceRef) PortOf(service *corev1.Service) (*corev1.ServicePort, error
 	return nil, fmt.Errorf("%s has no port %q; it has: %s", t, t.Port, listed(ports))
 }
 
-// CheckReachable reports what keeps probes from a Service that is defined like that, whatever happens to its pods.
+// CheckReachable returns an error if the Service's definition makes it unreachable for probes, regardless of the state
+// of its pods.
 func (t *ServiceRef) CheckReachable(service *corev1.Service) error {
 	switch {
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
@@ -116,11 +118,12 @@ func (c *checker) checkTraffic() {
 	}
 }
 
-// MaxRequests is how many requests all probes may send in a run. chosen: they take half a minute.
+// MaxRequests limits the total number of probe requests in a run. A heuristic: simulating this many takes about half a
+// minute.
 const MaxRequests = 1_000_000
 
-// checkRequests reports probes that would send more than MaxRequests. length is the length of the run, as far as it is
-// known.
+// checkRequests rejects probes that would send more than MaxRequests requests in total. length is the known minimum
+// length of the run.
 func (c *checker) checkRequests(length time.Duration) {
 	total := int64(0)
 	for i := range c.Traffic {
@@ -134,7 +137,8 @@ func (c *checker) checkRequests(length time.Duration) {
 	}
 }
 
-// checkService checks a probe of a Service. One that no manifest defines may still be made by a step.
+// checkService validates a probe of a Service. A Service that no manifest defines only causes a warning, because a step
+// may create it.
 func (c *checker) checkService(t *Traffic) {
 	c.checkFrom(t)
 	target, err := ParseServiceRef(t.Service)
@@ -170,11 +174,11 @@ func (c *checker) checkService(t *Traffic) {
 	}
 }
 
-// installsAddons reports whether a step has kubeadm make the Service of the DNS.
+// installsAddons reports whether a step runs kubeadm's addon phase, which creates the kube-dns Service.
 func installsAddons(s Step) bool { return strings.Contains(s.Run, "phase addon") }
 
-// checkFrom checks that requests can go through a kube-proxy where they come from. The administrator's machine has one
-// if it is asked for.
+// checkProbeMachine verifies that a Service probe runs on a machine with kube-proxy. If the probe runs on the admin
+// machine, kube-proxy is enabled there.
 func (c *checker) checkFrom(t *Traffic) {
 	if t.From == spec.Admin {
 		c.Spec.AdminProxy = true
@@ -194,7 +198,8 @@ func (c *checker) checkFrom(t *Traffic) {
 	}
 }
 
-// ProbeMachine returns the machine that a probe runs on. chosen: requests to Services come from the first worker.
+// ProbeMachine returns the machine that a probe runs on. By default, API probes run on the admin machine and Service
+// probes on the first worker.
 func (s *Scenario) ProbeMachine(t *Traffic) string {
 	if t.From != "" {
 		return t.From
@@ -214,13 +219,14 @@ func (s *Scenario) ProbeMachine(t *Traffic) string {
 	return first
 }
 
-// Within returns how long a probe waits for an answer.
+// EffectiveTimeout returns how long the probe waits for a response, applying the default if no timeout is set.
 func (t *Traffic) Within() time.Duration { return ptr.Deref(t.Timeout, trafficTimeout) }
 
-// ChecksPods reports whether a probe asks for a pod.
+// ChecksPods reports whether the probe measures pod replacement or scheduling rather than a single request.
 func (t *Traffic) ChecksPods() bool { return t.API == "repair" || t.API == "schedule" }
 
-// LateAfter returns how long a probe may take that is not late. A pod needs its time.
+// LateAfter returns the latency above which a probe counts as late. For pod probes it defaults to the timeout, because
+// pods take time to start.
 func (t *Traffic) LateAfter() time.Duration {
 	if t.ChecksPods() {
 		return ptr.Deref(t.Late, t.Within())

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Clock writes a time since the start as minutes and seconds: 1:50, 6:50.5 where tenths tell something.
+// FormatClock formats a time since the start of the scenario as minutes and seconds, such as "1:50". Tenths of a second
+// are included if nonzero, as in "6:50.5".
 func Clock(t time.Duration) string {
 	sign := ""
 	if t < 0 {
@@ -20,7 +21,8 @@ func Clock(t time.Duration) string {
 	return text
 }
 
-// ReadClock reads a time since the start as reports write it, 7:12 or 1:06:50, or a duration.
+// ParseClock parses a time since the start of the scenario, written either as in reports ("7:12" or "1:06:50") or as a
+// Go duration. It returns false if the text is invalid.
 func ReadClock(text string) (time.Duration, bool) {
 	if !strings.Contains(text, ":") {
 		d, err := time.ParseDuration(text)
@@ -38,7 +40,7 @@ func ReadClock(text string) (time.Duration, bool) {
 	return t, true
 }
 
-// Duration writes a duration without its zero parts: 1m, not 1m0s.
+// FormatDuration formats a duration without trailing zero units: "1m" rather than "1m0s".
 func Duration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// WithExaminer returns the scenario with a machine for the examiner.
+// WithExaminer returns a copy of the scenario whose cluster has an extra machine from which a drill is graded.
 func (s *Scenario) WithExaminer() *Scenario {
 	inner, machines := *s, *s.Spec
 	machines.Examiner, inner.Spec = true, &machines
 	return &inner
 }
 
-// Sandbox returns the scenario's cluster with what runs on it, for somebody to type into: without expectations and, if
-// nothing is to be played before (until is 0), without steps.
+// Sandbox returns a copy of the scenario for interactive use, without expectations, questions or a fixed duration.
+// Steps run until the given time, when the prompt opens; if until is 0, they are dropped.
 func (s *Scenario) Sandbox(until time.Duration) *Scenario {
 	inner := *s
 	inner.Duration, inner.Expect, inner.Questions, inner.Vary = nil, nil, nil, nil

@@ -1,8 +1,8 @@
-// Package scenario defines the format of scenario files, and reads and checks them. It also finds the built-in
-// scenarios and topologies, and applies changed settings. Package runner runs the result.
+// Package scenario defines the scenario file format, and parses and validates scenario files. It also looks up the
+// built-in scenarios and topologies, and applies --set overrides. Package runner executes the result.
 //
-// It reads no files of the host: the caller passes bytes. Parse reports all mistakes of a file together, each with its
-// line and column.
+// The package does not read the host's file system; the caller passes in the bytes. Parse reports all errors in a file
+// at once, each with its line and column.
 //
 // Start reading at Scenario, then Parse.
 package scenario

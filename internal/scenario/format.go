@@ -12,7 +12,7 @@ import (
 	"ksim/sim/gateway"
 )
 
-// Scenario is a scenario file, checked and with all parameters put in.
+// Scenario is a parsed and validated scenario file, with all parameters substituted.
 type Scenario struct {
 	Format    int            `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
 	Name      string         `yaml:"name" must:"be there" doc:"the name for ksim run: letters, digits, dashes"`
@@ -45,41 +45,42 @@ type Scenario struct {
 	Solutions []Solution     `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
 	Wrong     []Solution     `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
 
-	// Spec is the cluster with all defaults filled in; Bundle the texts of Manifests, those of files read.
+	// Spec is the cluster with all defaults applied. LoadedManifests holds the text of each entry of Manifests, with file
+	// paths replaced by their contents.
 	Spec   *spec.Cluster
 	Bundle []Manifest
-	// Warnings are about what is accepted and has no effect: flags that are not modelled.
+	// Warnings describes settings that are accepted but have no effect, such as flags that ksim does not model.
 	Warnings []source.Problem
-	// Remarks are sentences that say what else a changed setting has changed.
+	// Remarks describes other settings that were adjusted as a consequence of a --set override.
 	Remarks []string
-	// Dump is the cluster that this one is a copy of; nil: a new cluster.
+	// Dump is the state of the real cluster that this scenario copies, or nil for a newly built cluster.
 	Dump *dump.Dump
-	// Messages are the lines of Clients.
+	// ClientMessages holds the recorded client messages parsed from Clients.
 	Messages []*gateway.Message
-	// Text is the file as it was read.
+	// Text is the original text of the scenario file.
 	Text string
 
-	OpenEnded bool          // more may be typed: the end is not known
-	PromptAt  time.Duration // from when on somebody types, and no step begins any more; 0: not so
-	beside    []string      // files that were read beside it
+	OpenEnded bool          // true for interactive sessions, whose end time is not known in advance
+	PromptAt  time.Duration // time at which the interactive prompt opens and no further steps start; 0 if unset
+	beside    []string      // files that were read from the scenario's directory
 	origin    Source
-	set       []Param // that replaced those of the file
-	seed      *uint64 // that picked what varies; nil: the scenario's own
+	set       []Param // --set values that override those in the file
+	seed      *uint64 // the seed that selected the values of the "vary" parameters; nil means the scenario's own seed
 }
 
-// Manifest is one text of Kubernetes YAML.
+// Manifest is a named piece of Kubernetes YAML, which may contain several documents.
 type Manifest struct {
-	Name string // manifest-1.yaml, or the path that the scenario names
+	Name string // the path given in the scenario, or a generated name such as manifest-1.yaml
 	Text string
 }
 
-// Params are the parameters in the order of the file.
+// Params lists a scenario's parameters in file order.
 type Params []Param
 
-// Param is a parameter and its value.
+// Param is a scenario parameter or a --set override, as a name and a value.
 type Param struct{ Name, Value string }
 
-// Cluster is the section cluster as it is written; Scenario.Spec has the defaults.
+// Cluster is the "cluster" section as written in the file. Scenario.Spec holds the same settings with defaults applied.
 type Cluster struct {
 	Kubernetes    Scalar        `yaml:"kubernetes" doc:"release, v1.11 ... v1.38, or as v1.28.4; default v1.36"`
 	Dump          []string      `yaml:"dump" doc:"a copy of a cluster: files with what kubectl get ... -A -o yaml printed"`
@@ -101,30 +102,30 @@ type Cluster struct {
 	Flags         Flags         `yaml:"flags" doc:"flags by component, real names"`
 }
 
-// Instant is a date with its time.
+// Timestamp is a date and time, written in RFC 3339 format in a scenario file.
 type Instant struct{ time.Time }
 
-// Machines is a number of machines, or the machines.
+// Machines specifies control plane or etcd machines, either as a count or as an explicit list.
 type Machines struct {
 	Given bool
 	Count int
 	List  []Place
 }
 
-// Place is a machine and where it stands.
+// MachineEntry gives the name and zone of one control plane or etcd machine.
 type Place struct {
 	Name string `yaml:"name" must:"be there" doc:"name of the machine"`
 	Zone string `yaml:"zone" doc:"its zone; default: in turn"`
 }
 
-// Workers is a number of workers, or the workers.
+// Workers specifies the worker machines, either as a count or as an explicit list.
 type Workers struct {
 	Given bool
 	Count int
 	List  []Worker
 }
 
-// Worker is one worker machine.
+// Worker describes one worker machine and its Node.
 type Worker struct {
 	Name   string            `yaml:"name" must:"be there" doc:"name of the machine"`
 	Zone   string            `yaml:"zone" doc:"its zone; default: in turn"`
@@ -135,16 +136,16 @@ type Worker struct {
 	Taints []Taint           `yaml:"taints" doc:"taints of the Node: key=value:Effect, or {key, value, effect}"`
 }
 
-// Quantity is a Kubernetes quantity: text or a number.
+// Quantity is a Kubernetes resource quantity, such as 4, 500m or 8Gi.
 type Quantity string
 
-// Scalar is text, a number or a boolean, read as text.
+// Scalar is any YAML scalar (string, number or boolean), stored as a string.
 type Scalar string
 
-// Taint is a taint of a Node.
+// Taint is a Node taint as written in a scenario file.
 type Taint struct{ Key, Value, Effect string }
 
-// LoadBalancer is true, false or settings.
+// LoadBalancer is the "loadBalancer" section, which is written as true, false or a map of settings.
 type LoadBalancer struct {
 	Off         bool
 	Kind        string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
@@ -168,7 +169,7 @@ type LoadBalancer struct {
 	Hairpin     string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when a target calls its balancer"`
 }
 
-// CheckScript is keepalived's vrrp_script.
+// CheckScript holds the settings of keepalived's vrrp_script health check.
 type CheckScript struct {
 	Interval *time.Duration `yaml:"interval" doc:"time between runs; default 3s"`
 	Fall     *int           `yaml:"fall" doc:"failed runs until the script counts as failed; default 10"`
@@ -176,14 +177,14 @@ type CheckScript struct {
 	Weight   *int           `yaml:"weight" doc:"change of the priority; default -2; 0: the machine gives up the address"`
 }
 
-// Lease has the times of kube-vip's leader election.
+// KubeVIPLease holds the timing settings of kube-vip's leader election.
 type Lease struct {
 	Duration      *time.Duration `yaml:"duration" doc:"how long the others wait for a renewal; default 15s"`
 	RenewDeadline *time.Duration `yaml:"renewDeadline" doc:"how long the holder tries to renew; default 10s"`
 	RetryPeriod   *time.Duration `yaml:"retryPeriod" doc:"time between tries; default 2s"`
 }
 
-// Network is the network between all machines.
+// Network holds the latency and packet loss settings of the network between all machines.
 type Network struct {
 	Latency      Delay          `yaml:"latency" doc:"one way, a time or {p50, p99}; default 500us"`
 	Jitter       *time.Duration `yaml:"jitter" doc:"added at random; default 200us"`
@@ -192,40 +193,40 @@ type Network struct {
 	Loss         Share          `yaml:"loss" doc:"share of packets lost, as 0.01 or 1%"`
 }
 
-// Share is a part of a whole, as 0.01 or 1%, in millionths.
+// Fraction is a proportion in parts per million. In a file it is written as 0.01 or 1%.
 type Share int64
 
-// Disk is the disk of every machine.
+// Disk holds the fsync latency settings that apply to every machine's disk.
 type Disk struct {
 	Fsync Delay          `yaml:"fsync" doc:"time of an fsync, or {p50, p99}; default 1ms"`
 	P99   *time.Duration `yaml:"p99" doc:"a long tail: one fsync in a hundred takes longer than this"`
 }
 
-// Delay is a time that may have a long tail.
+// Delay is a latency distribution, given by its median and an optional 99th percentile.
 type Delay struct {
 	P50 *time.Duration `yaml:"p50" doc:"the median"`
 	P99 *time.Duration `yaml:"p99" doc:"one in a hundred takes longer than this; default: no tail"`
 }
 
-// Load is what etcd has to write besides what the simulated machines ask of it.
+// Load is background write load on etcd, in addition to the writes of the simulated machines.
 type Load struct {
 	Nodes  *int `yaml:"nodes" doc:"etcd carries the heartbeats of that many nodes, the simulated ones included"`
 	Writes *int `yaml:"writes" doc:"further writes a second"`
 }
 
-// Flags are the flags of each component, in the order of the file.
+// Flags maps each component name to its command-line flags, in file order.
 type Flags map[string][]spec.Flag
 
-// Files are the files of each machine by name.
+// Files holds the files to create on the machines, keyed by machine name and then by file name.
 type Files map[string]map[string]FileText
 
-// FileText is a file's text, or where it comes from.
+// FileText is the content of a file, given either inline or as a path to read it from.
 type FileText struct {
-	From string // path beside the scenario
+	From string // path relative to the scenario's directory
 	Text string
 }
 
-// Traffic is a black-box probe.
+// Traffic configures a black-box probe that sends periodic requests to a Service or to the API server.
 type Traffic struct {
 	Name    string         `yaml:"name" must:"be there" doc:"its name, for traffic[...]"`
 	Service string         `yaml:"service" doc:"the Service to probe: name, namespace/name, with :port (number or name)"`
@@ -237,7 +238,7 @@ type Traffic struct {
 	From    string         `yaml:"from" doc:"the machine it runs on; default admin; for service a node, the first worker"`
 }
 
-// Step is something that is typed into the cluster.
+// Step is a shell script that the scenario runs on a machine, together with when it starts and its expected result.
 type Step struct {
 	Name       string         `yaml:"name" doc:"what it is for; default: its command"`
 	At         *time.Duration `yaml:"at" doc:"when, since the start"`
@@ -251,32 +252,33 @@ type Step struct {
 	Background bool           `yaml:"background" doc:"true: do not wait for it"`
 	Interrupt  *time.Duration `yaml:"interrupt" doc:"Ctrl-C after that time, if it has not ended"`
 
-	Input string // what it has read from the keyboard
-	Line  int    // in the scenario's file; 0 for a step that was typed
+	Input string // the input that the command read from the keyboard in an interactive session
+	Line  int    // line number in the scenario file; 0 for a step that was typed interactively
 }
 
-// Note is a remark on what happens at a time. It changes nothing in the cluster.
+// Note is an author's comment that reports show at a given time. It has no effect on the cluster.
 type Note struct {
 	At   time.Duration `yaml:"at" must:"be there" doc:"when, since the start"`
 	Text string        `yaml:"text" must:"be there" doc:"what there is to say, in one line"`
 }
 
-// Exit is a wanted exit status.
+// ExpectedExit is the exit status that a step must return, unless Any is set.
 type Exit struct {
 	Any    bool
 	Status int
 }
 
-// Condition is a CEL expression over the cluster's true state.
+// Condition is a CEL expression that is evaluated against the simulated cluster's actual state.
 type Condition string
 
-// Claim is what a choice of a question says about the cluster; "" if no state of the cluster can tell.
+// ChoiceCondition is the condition that holds if a question's choice is correct. It is empty if the cluster's state
+// cannot confirm the choice.
 type Claim struct{ Condition }
 
-// Window is a span of time since the start.
+// Window is a time interval, measured from the start of the scenario.
 type Window struct{ From, To time.Duration }
 
-// Expectation is something that must hold: exactly one of the five verbs.
+// Expectation is an assertion about a run. Exactly one of Eventually, Always, Never, Finally and That is set.
 type Expectation struct {
 	Name       string         `yaml:"name" must:"be there" doc:"what is expected, as a sentence"`
 	Eventually Condition      `yaml:"eventually" doc:"must become true: inside between for the first time"`
@@ -290,47 +292,49 @@ type Expectation struct {
 	Steady     bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
 }
 
-// Grade is an expectation of a drill that is worth points, or decides it.
+// Grade is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.
 type Grade struct {
 	Points *int `yaml:"points" doc:"what it is worth"`
 	Fatal  bool `yaml:"fatal" doc:"if it does not hold, the drill is failed with 0 points"`
 	Expectation
 }
 
-// Solution is a typed session that ksim check plays in a drill.
+// Solution is a sequence of commands that "ksim check" runs as an attempt at a drill.
 type Solution struct {
 	Name  string `yaml:"name" must:"be there" doc:"what is done, in a few words"`
 	Run   string `yaml:"run" must:"be there" doc:"what is typed"`
 	Fails string `yaml:"fails" doc:"for wrong: the entry of grade or harm that does not hold then"`
 }
 
-// Hint helps the learner of a drill.
+// Hint is a tip that a learner can request during a drill.
 type Hint struct {
 	When Condition `yaml:"when" doc:"it is given only if this holds"`
 	Say  string    `yaml:"say" must:"be there" doc:"the hint"`
 }
 
-// Question is asked by ksim learn before something is shown.
+// Question is a quiz question that "ksim learn" asks before a step runs.
 type Question struct {
 	Before  string   `yaml:"before" must:"be there" doc:"name of the step"`
 	Ask     string   `yaml:"ask" must:"be there" doc:"the question"`
 	Choices []Scalar `yaml:"choices" doc:"the answers to choose from"`
 	Answer  *int     `yaml:"answer" doc:"the right choice, from 1"`
 	Shown   string   `yaml:"shown" doc:"the expectation that shows in a run that this answer is right"`
-	// At and Holds are for ksim check: the right choice holds at that moment, and no other does.
+	// At and Holds let "ksim check" verify the answer: at time At, only the correct choice's condition may hold.
 	At    *time.Duration `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
 	Holds []Claim        `yaml:"holds" doc:"for each choice, what is true then if it is right; ~: nothing then can tell"`
-	// Times is for questions about when something happens: the right choice is the nearest to the time of Shown.
+	// Times is used by questions that ask when something happens. The correct choice must be the one closest to the time
+	// at which the Shown expectation is met.
 	Times []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`
-	// Prints is for questions about what a command says.
+	// Prints is used by questions that ask what a command prints.
 	Prints []Scalar `yaml:"prints" doc:"for each choice, what its step prints if it is right: a regular expression"`
-	// Measured questions have no choices: the answer is a duration.
+	// Measured names the expectation whose time is the answer. Such a question has no choices; the learner enters a
+	// duration.
 	Measured string         `yaml:"measured" doc:"the eventually whose time, counted from the step's start, is the answer"`
 	Within   *time.Duration `yaml:"within" doc:"for measured: the tolerance of the answer"`
 	Because  string         `yaml:"because" doc:"why"`
 }
 
-// Script returns the step's command as a script that brings its own input.
+// Script returns the step's command as a self-contained script, with any recorded input attached as a here-document.
 func (s *Step) Script() string {
 	if s.Input == "" {
 		return s.Run

@@ -26,7 +26,7 @@ func scalarSchema() map[string]any {
 	return map[string]any{"type": []string{"string", "number", "boolean"}}
 }
 
-// DecodeNode reads a number or a list.
+// DecodeNode decodes Machines from either a count or a list of machines.
 func (m *Machines) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.List {
 		d.Decode(n, &m.List)
@@ -36,12 +36,12 @@ func (m *Machines) DecodeNode(d *source.Decoder, n *source.Node) {
 	m.Count, m.Given = readCount(d, n, maxMembers, "{name, zone}")
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a control plane or etcd machine list.
 func (m *Machines) Schema() map[string]any {
 	return countOrList(maxMembers, reflect.TypeFor[[]Place]())
 }
 
-// DecodeNode reads a number or a list.
+// DecodeNode decodes Workers from either a count or a list of workers.
 func (w *Workers) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.List {
 		w.Given = true
@@ -51,12 +51,13 @@ func (w *Workers) DecodeNode(d *source.Decoder, n *source.Node) {
 	w.Count, w.Given = readCount(d, n, maxWorkers, "{name, zone, cpu, memory, pods, labels, taints}")
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of the "workers" field.
 func (w *Workers) Schema() map[string]any {
 	return countOrList(maxWorkers, reflect.TypeFor[[]Worker]())
 }
 
-// readCount reads how many machines there are; what is wrong is told in terms of the list that may stand there, too.
+// decodeCount decodes a machine count between 0 and most. Its error message also mentions the alternative list form,
+// whose entries item describes.
 func readCount(d *source.Decoder, n *source.Node, most int, item string) (count int, ok bool) {
 	count, err := strconv.Atoi(n.Text)
 	if n.Kind != source.Scalar || err != nil {
@@ -74,7 +75,7 @@ func countOrList(most int, list reflect.Type) map[string]any {
 	return source.OrParameter(map[string]any{"type": "integer", "minimum": 0, "maximum": most}, source.Schema(list))
 }
 
-// DecodeNode reads a quantity.
+// DecodeNode decodes a resource quantity and rejects values that are not positive.
 func (q *Quantity) DecodeNode(d *source.Decoder, n *source.Node) {
 	text, ok := d.AnyScalar(n, "quantity")
 	if !ok {
@@ -87,14 +88,14 @@ func (q *Quantity) DecodeNode(d *source.Decoder, n *source.Node) {
 	*q = Quantity(text)
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Quantity.
 func (q *Quantity) Schema() map[string]any {
 	return map[string]any{"type": []string{"string", "number"}}
 }
 
-// DecodeNode reads a date and time.
+// DecodeNode decodes an RFC 3339 timestamp.
 func (i *Instant) DecodeNode(d *source.Decoder, n *source.Node) {
-	const earliest, latest = 2000, 2200 // chosen: certificates and Unix times stay in range
+	const earliest, latest = 2000, 2200 // A heuristic: these years keep certificate dates and Unix times in range.
 	var err error
 	if i.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.Scalar || err != nil || i.Year() < earliest ||
 		i.Year() >= latest {
@@ -103,38 +104,39 @@ func (i *Instant) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Timestamp.
 func (i *Instant) Schema() map[string]any {
 	return source.OrParameter(map[string]any{"type": "string", "format": "date-time"})
 }
 
-// DecodeNode reads any scalar as text.
+// DecodeNode decodes any YAML scalar as a string.
 func (s *Scalar) DecodeNode(d *source.Decoder, n *source.Node) {
 	text, _ := d.AnyScalar(n, "value")
 	*s = Scalar(text)
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Scalar.
 func (s *Scalar) Schema() map[string]any { return scalarSchema() }
 
-// DecodeNode reads a condition, or ~ for none.
+// DecodeNode decodes a CEL condition. A YAML null (~) leaves the condition empty.
 func (c *Claim) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind != source.Null {
 		d.Decode(n, &c.Condition)
 	}
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a ChoiceCondition.
 func (c *Claim) Schema() map[string]any { return map[string]any{"type": []string{"string", "null"}} }
 
 var taintForm = regexp.MustCompile(`^([^=:]+)(?:=([^:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)$`)
 
-// DecodeNode reads key=value:Effect or a map.
+// DecodeNode decodes a taint from either "key=value:Effect" or a {key, value, effect} map.
 func (t *Taint) DecodeNode(d *source.Decoder, n *source.Node) {
 	const wanted = "want key=value:Effect or {key, value, effect}; effects: NoSchedule, PreferNoSchedule, NoExecute"
 	text := n.Text
 	if n.Kind == source.Map && len(n.Pairs) == 1 {
-		// Among braces the parser takes key=value:Effect for a map; YAML 1.2 wants a space for that (7.3.3).
+		// In flow style, the YAML parser reads key=value:Effect as a map, although YAML 1.2 requires a space after the
+		// colon for that (section 7.3.3).
 		text = n.Pairs[0].Key.Text + ":" + n.Pairs[0].Value.Text
 	} else if n.Kind == source.Map {
 		parts := map[string]string{}
@@ -157,15 +159,15 @@ func (t *Taint) DecodeNode(d *source.Decoder, n *source.Node) {
 	t.Key, t.Value, t.Effect = m[1], m[2], m[3]
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Taint.
 func (t *Taint) Schema() map[string]any {
 	return map[string]any{"type": []string{"string", "object"}, "description": "key=value:Effect or {key, value, effect}"}
 }
 
-// loadBalancerFields is LoadBalancer as a plain struct.
+// loadBalancerFields is LoadBalancer without its methods, so that it is decoded as a plain struct.
 type loadBalancerFields LoadBalancer
 
-// DecodeNode reads true, false or settings.
+// DecodeNode decodes the "loadBalancer" section from true, false or a map of settings.
 func (b *LoadBalancer) DecodeNode(d *source.Decoder, n *source.Node) {
 	switch {
 	case n.Kind == source.Scalar && (n.Text == "true" || n.Text == "false"):
@@ -177,12 +179,12 @@ func (b *LoadBalancer) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of the "loadBalancer" section.
 func (b *LoadBalancer) Schema() map[string]any {
 	return source.OrParameter(map[string]any{"type": "boolean"}, source.Schema(reflect.TypeFor[loadBalancerFields]()))
 }
 
-// DecodeNode reads 0.01 or 1%.
+// DecodeNode decodes a fraction written as a decimal (0.01) or a percentage (1%).
 func (s *Share) DecodeNode(d *source.Decoder, n *source.Node) {
 	millionths, err := shell.ParseShare(n.Text)
 	if n.Kind != source.Scalar || err != nil {
@@ -192,10 +194,10 @@ func (s *Share) DecodeNode(d *source.Decoder, n *source.Node) {
 	*s = Share(millionths)
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Fraction.
 func (s *Share) Schema() map[string]any { return map[string]any{"type": []string{"string", "number"}} }
 
-// DecodeNode reads {component: {flag: value}}.
+// DecodeNode decodes component flags from a {component: {flag: value}} map.
 func (f *Flags) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.Null || !d.Want(n, source.Map, "flags", "a map of components, each with a map of flags") {
 		return
@@ -216,7 +218,7 @@ func (f *Flags) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of the "flags" section.
 func (f *Flags) Schema() map[string]any {
 	components := map[string]any{}
 	for _, c := range Components() {
@@ -225,7 +227,7 @@ func (f *Flags) Schema() map[string]any {
 	return map[string]any{"type": "object", "properties": components, "additionalProperties": false}
 }
 
-// DecodeNode reads text, or {when, say}.
+// DecodeNode decodes a hint from either a string or a {when, say} map.
 func (h *Hint) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.Map {
 		d.Decode(n, (*hintFields)(h))
@@ -234,18 +236,18 @@ func (h *Hint) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 }
 
-// hintFields is Hint as a plain struct.
+// hintFields is Hint without its methods, so that it is decoded as a plain struct.
 type hintFields Hint
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Hint.
 func (h *Hint) Schema() map[string]any {
 	return map[string]any{"anyOf": []any{map[string]any{"type": "string"}, source.Schema(reflect.TypeFor[hintFields]())}}
 }
 
-// DecodeNode reads text, or {from: path}.
+// DecodeNode decodes a file's content from either inline text or a {from: path} map.
 func (f *FileText) DecodeNode(d *source.Decoder, n *source.Node) {
 	switch {
-	case n.Text != "": // also of a parameter that looks like a list
+	case n.Text != "": // this includes a substituted parameter whose value looks like a list
 		f.Text = n.Text
 	case n.Kind == source.Map:
 		for _, pair := range n.Pairs {
@@ -260,14 +262,14 @@ func (f *FileText) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a FileText.
 func (f *FileText) Schema() map[string]any {
 	from := map[string]any{"type": "object", "properties": map[string]any{"from": map[string]any{"type": "string"}},
 		"required": []string{"from"}, "additionalProperties": false}
 	return map[string]any{"oneOf": []any{map[string]any{"type": "string"}, from}}
 }
 
-// DecodeNode reads an exit status or any.
+// DecodeNode decodes an exit status from 0 to 255, or the word "any".
 func (e *Exit) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.Scalar && n.Text == "any" {
 		e.Any = true
@@ -281,13 +283,13 @@ func (e *Exit) DecodeNode(d *source.Decoder, n *source.Node) {
 	e.Status = status
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a step's "exit" field.
 func (e *Exit) Schema() map[string]any {
 	return source.OrParameter(map[string]any{"type": "integer", "minimum": 0, "maximum": 255},
 		map[string]any{"const": "any"})
 }
 
-// DecodeNode reads the text of an expression; true and false are expressions too.
+// DecodeNode decodes the text of a CEL expression. The YAML booleans true and false are accepted as expressions.
 func (c *Condition) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind != source.Scalar || strings.TrimSpace(n.Text) == "" {
 		d.Problems.At(n, "%s, want a condition in CEL, as  nodes[\"worker-1\"].ready == \"True\"", n.Describe())
@@ -296,12 +298,12 @@ func (c *Condition) DecodeNode(d *source.Decoder, n *source.Node) {
 	*c = Condition(n.Text)
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Condition.
 func (c *Condition) Schema() map[string]any {
 	return map[string]any{"type": []string{"string", "boolean"}, "description": "a condition in CEL"}
 }
 
-// DecodeNode reads [from, to].
+// DecodeNode decodes a time window from a [from, to] list.
 func (w *Window) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind != source.List || len(n.Items) != 2 {
 		d.Problems.At(n, "between: %s, want two times: [1m, 2m30s]", n.Describe())
@@ -315,7 +317,7 @@ func (w *Window) DecodeNode(d *source.Decoder, n *source.Node) {
 	*w = Window{from, to}
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Window.
 func (w *Window) Schema() map[string]any {
 	return map[string]any{"type": "array", "items": source.DurationSchema(), "minItems": 2, "maxItems": 2}
 }

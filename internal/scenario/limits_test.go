@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A small file can ask for more than any machine has: by parameters that multiply, by nesting, by loops in loops. Each
-// is refused when it is read, before it takes time or memory.
+// A small file can exhaust any computer through exponentially expanding parameters, deep nesting or nested loops. Each
+// such file must be rejected during parsing, before it consumes much time or memory.
 func TestFilesThatAskForTooMuchAreRefused(t *testing.T) {
 	many := func(n int, s string) string { return strings.Repeat(s, n) }
 	step := "steps: [{at: 1s, run: '%s'}]"
@@ -17,7 +17,7 @@ func TestFilesThatAskForTooMuchAreRefused(t *testing.T) {
 	for i := range 10 {
 		loops = fmt.Sprintf("[0,0,0,0,0,0,0,0,0,0].all(x%d, %s)", i, loops)
 	}
-	for name, c := range map[string]struct{ text, want string }{ // any order: independent
+	for name, c := range map[string]struct{ text, want string }{ // any order: each test case is independent
 		"parameters": {"params: {x: " + many(300_000, "a") + "}\ntitle: '" + many(100_000, "${x}") + "'", "too large"},
 		"of parameters": {"params: {a: aaaaaaaaaaaaaaaaaaaa, b: '" + many(1000, "${a}") + "', c: '" + many(1000, "${b}") +
 			"', d: '" + many(1000, "${c}") + "'}", "too large"},

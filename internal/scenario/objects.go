@@ -10,18 +10,18 @@ import (
 	"ksim/sim/api"
 )
 
-// ObjectRef is an object of the manifests.
+// ObjectRef identifies a Kubernetes object in the scenario's manifests.
 type ObjectRef struct {
 	Resource        *api.Resource
 	Namespace, Name string
 }
 
-// ManifestObjects reads which objects the manifests have.
+// ManifestObjects returns a reference to each object in the scenario's manifests.
 func (s *Scenario) ManifestObjects() []ObjectRef {
 	var names []ObjectRef
 	release, err := api.ParseRelease(s.Spec.Kubernetes)
 	if err != nil {
-		return nil // cannot be: the scenario was checked
+		return nil // unreachable: the version was validated during parsing
 	}
 	for _, m := range s.Bundle {
 		for _, document := range DocumentSeparator.Split(m.Text, -1) {
@@ -31,7 +31,7 @@ func (s *Scenario) ManifestObjects() []ObjectRef {
 	return names
 }
 
-// namesIn reads which objects a document has: one, or those of a List.
+// objectRefsIn returns a reference to the object in a YAML document, or to each item if the document is a List.
 func namesIn(release *api.Release, document []byte) []ObjectRef {
 	var head struct {
 		metav1.TypeMeta `json:",inline"`
@@ -45,7 +45,7 @@ func namesIn(release *api.Release, document []byte) []ObjectRef {
 		var names []ObjectRef
 		for _, item := range head.Items {
 			api.NameItem(map[string]any{"kind": head.Kind, "apiVersion": head.APIVersion}, item)
-			text, _ := json.Marshal(item) // cannot fail: it was read from YAML
+			text, _ := json.Marshal(item) // cannot fail: the item was decoded from YAML
 			names = append(names, namesIn(release, text)...)
 		}
 		return names

@@ -13,7 +13,7 @@ import (
 
 var paramName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 
-// DecodeNode reads {name: value}. A value is text, a number, a boolean, a list or a map.
+// DecodeNode decodes parameters from a {name: value} map. A value may be a string, number, boolean, list or map.
 func (p *Params) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.Null || !d.Want(n, source.Map, "params", "a map of names and values") {
 		return
@@ -24,7 +24,7 @@ func (p *Params) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of the "params" section.
 func (p *Params) Schema() map[string]any { return map[string]any{"type": "object"} }
 
 func checkParamName(d *source.Decoder, key *source.Node, section string) {
@@ -33,7 +33,7 @@ func checkParamName(d *source.Decoder, key *source.Node, section string) {
 	}
 }
 
-// DecodeNode reads {name: [value, value]}.
+// DecodeNode decodes the "vary" section from a {name: [value, value]} map.
 func (v *Vary) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.Null || !d.Want(n, source.Map, "vary", "a map of names, each with a list of values") {
 		return
@@ -54,26 +54,27 @@ func (v *Vary) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of the "vary" section.
 func (v *Vary) Schema() map[string]any {
 	return map[string]any{"type": "object", "additionalProperties": map[string]any{"type": "array", "minItems": 1,
 		"maxItems": maxVaried}}
 }
 
-// Vary are the parameters of which the seed picks a value, in the order of the file.
+// VariedParams lists, in file order, the parameters whose values are selected by the seed.
 type Vary []Varied
 
-// Varied is a parameter and the values that it may have.
+// VariedParam is a parameter together with the values from which the seed selects one.
 type Varied struct {
 	Name   string
 	Values []string
 }
 
-// maxVaried is how many values a parameter may have that varies. chosen: each of them is checked.
+// maxVariedValues limits the number of values of a "vary" parameter. A heuristic: the scenario is validated once for
+// each value.
 const maxVaried = 20
 
-// parameters replaces ${name} in the rest of the file by the values of params and vary, and applies
-// the other settings to the section cluster.
+// substituteParams replaces ${name} throughout the file with the values from "params" and "vary", and applies the
+// remaining --set overrides to the cluster section.
 func (c *checker) parameters(root *source.Node, seed *uint64) error {
 	values, names := map[string]source.Value{}, []string(nil)
 	value := func(name string) (source.Value, bool) {
@@ -86,9 +87,9 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 	strict := &source.Parameters{Value: value, TooLarge: tooLarge, Unknown: func(n *source.Node, at int, name string) {
 		c.Problems.Within(n, at, "no parameter %q%s; params has: %s", name, source.Suggest(name, names), listed(names))
 	}}
-	lax := &source.Parameters{Value: value, TooLarge: tooLarge} // where ${x} may mean something else
+	lax := &source.Parameters{Value: value, TooLarge: tooLarge} // ignores unknown names, for sections where ${x} may have another meaning
 	given := func(key, node *source.Node) {
-		node.Substitute(lax) // with those above it
+		node.Substitute(lax) // a parameter may refer to parameters defined above it
 		v := source.ReadValue(node)
 		if i := slices.IndexFunc(c.set, func(p Param) bool { return p.Name == key.Text }); i >= 0 {
 			v = source.ParseValue(c.set[i].Value, node)
@@ -104,7 +105,7 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 		}
 	}
 	if node := root.Get("vary"); node != nil {
-		turn := seedOf(root, seed) - 1 // seeds in a row go through all combinations, from the first values on
+		turn := seedOf(root, seed) - 1 // consecutive seeds enumerate all combinations, starting with the first values
 		for _, p := range node.Pairs {
 			if n := uint64(len(p.Value.Items)); n > 0 {
 				given(p.Key, p.Value.Items[turn%n])
@@ -138,7 +139,8 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 	return nil
 }
 
-// substituteSteps puts parameters into what is typed, where the shell has variables of its own, and into all beside it.
+// substituteSteps substitutes parameters in a list of steps. Unknown names are allowed in "run" scripts, where they may
+// be shell variables, and rejected in all other fields.
 func substituteSteps(steps *source.Node, strict, lax *source.Parameters) {
 	if steps.Kind != source.List {
 		steps.Substitute(strict)
@@ -157,7 +159,7 @@ func substituteSteps(steps *source.Node, strict, lax *source.Parameters) {
 	}
 }
 
-// seedOf returns the seed that a file runs with.
+// effectiveSeed returns the given seed if it is non-nil, otherwise the file's seed, and otherwise 1.
 func seedOf(root *source.Node, seed *uint64) uint64 {
 	if seed != nil {
 		return *seed
@@ -170,7 +172,7 @@ func seedOf(root *source.Node, seed *uint64) uint64 {
 	return 1
 }
 
-// ForSeed returns the scenario with the values that a seed picks for the parameters in vary.
+// ForSeed returns the scenario with the "vary" parameter values that the given seed selects.
 func (s *Scenario) ForSeed(seed uint64) (*Scenario, error) {
 	if len(s.Vary) == 0 {
 		return s, nil
@@ -178,12 +180,13 @@ func (s *Scenario) ForSeed(seed uint64) (*Scenario, error) {
 	return parse(s.origin, s.set, &seed)
 }
 
-// Document returns the file as it was read, with the values of all parameters in their places.
+// Document returns the scenario's YAML tree with all parameters substituted and the "params" and "vary" sections
+// removed.
 func (s *Scenario) Document() *source.Node {
 	c := newChecker(s.origin, s.set)
 	root := source.Parse(s.origin.Data, c.Problems)
 	if err := c.parameters(root, s.seed); err != nil {
-		panic(err) // cannot fail: the same was read before
+		panic(err) // cannot fail: the same input was parsed before
 	}
 	fillTopology(root)
 	root.Pairs = slices.DeleteFunc(root.Pairs, func(p source.Pair) bool {
@@ -192,7 +195,7 @@ func (s *Scenario) Document() *source.Node {
 	return root.Formed()
 }
 
-// checkVaried checks the scenario with every value of each parameter in vary, one parameter at a time.
+// checkVaried validates the scenario with each value of each "vary" parameter, changing one parameter at a time.
 func (s *Scenario) checkVaried() error {
 	problems := &source.Problems{File: s.origin.Name}
 	for _, v := range s.Vary {
@@ -213,5 +216,5 @@ func (s *Scenario) checkVaried() error {
 	return problems.Err()
 }
 
-// OwnSeed returns the seed that the scenario runs with when no other is asked for.
+// DefaultSeed returns the seed that the scenario uses unless the caller specifies another.
 func (s *Scenario) OwnSeed() uint64 { return ptr.Deref(s.Seed, 1) }

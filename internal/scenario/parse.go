@@ -17,31 +17,33 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Source is a scenario file: its name for messages, its bytes, and how to read a file beside it (nil: there is none).
+// Source is an unparsed scenario file. Name is used in error messages, and Open reads files from the scenario's
+// directory; Open is nil if there is no such directory.
 type Source struct {
 	Name string
 	Data []byte
 	Open func(path string) ([]byte, error)
-	// Manifests are files with Kubernetes objects that are applied before those that the scenario names.
+	// Manifests holds additional Kubernetes manifests that are applied before those listed in the scenario.
 	Manifests []Source
-	// Dump is what the files in cluster.dump hold, if that is known already.
+	// Dump holds the contents of the cluster.dump files, if they have already been parsed.
 	Dump *dump.Dump
-	// Sealed is set for a learner's copy of a drill: nothing may tell what is in it.
+	// Sealed is true for a learner's copy of a drill, whose contents must not be revealed.
 	Sealed bool
-	// Release is the Kubernetes release if the file names none; "": the default.
+	// Release is the Kubernetes release to use if the file specifies none. Empty means ksim's default.
 	Release string
-	// Vetted is set for a built-in file, in which tests have looked for mistakes. Parse then leaves out the costly
-	// checks, unless parameters or the release are changed.
+	// Prevalidated is true for a built-in file that tests have already validated. Parse then skips the expensive checks,
+	// unless parameters or the release are overridden.
 	Vetted bool
-	// Builtin is set for a scenario of the library.
+	// Builtin is true for a scenario from the built-in library.
 	Builtin bool
-	// Mode says what becomes of the title, the lesson and the expectations if settings are changed.
+	// Mode determines what happens to the title, the lesson and the expectations when settings are overridden.
 	Mode Mode
 }
 
-// Parse reads and checks a scenario, with the changes in set. Each names a parameter of the scenario, a field of its
-// cluster (kubernetes, flags.kubelet.v), a flag of a component, or a setting that reports name (tolerationSeconds).
-// The error is a *source.Problems with every mistake of the file, a *VariantError, or says which name is unknown.
+// Parse parses and validates a scenario, applying the overrides in set. An override names a scenario parameter, a
+// cluster field (such as kubernetes or flags.kubelet.v), a component flag, or a setting mentioned in reports (such as
+// tolerationSeconds). The error is a *source.Problems that lists every mistake in the file, a *VariantError, or an
+// error about an unknown override.
 func Parse(from Source, set ...Param) (*Scenario, error) {
 	s, err := parse(from, set, nil)
 	if err != nil || s.vetted() || s.mode() != AsWritten {
@@ -52,7 +54,7 @@ func Parse(from Source, set ...Param) (*Scenario, error) {
 
 func (s *Scenario) vetted() bool { return s.origin.Vetted && len(s.set) == 0 && s.origin.Release == "" }
 
-// parse does the work of Parse. seed picks the values of what varies; nil: the scenario's own.
+// parse implements Parse. seed selects the values of the "vary" parameters; nil means the scenario's own seed.
 func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 	c, err := read(from, set, seed)
 	if err != nil {
@@ -76,8 +78,8 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 	return c.Scenario, nil
 }
 
-// read puts in the parameters and fills a Scenario. What does not fit is among the checker's problems; an error means
-// that there is nothing to check.
+// decodeSource substitutes parameters and decodes the file into a Scenario. Decoding problems are collected in the
+// returned checker; an error means that the file cannot be validated at all.
 func read(from Source, set []Param, seed *uint64) (*checker, error) {
 	c := newChecker(from, set)
 	c.Text, c.seed = string(from.Data), seed
@@ -115,19 +117,19 @@ func read(from Source, set []Param, seed *uint64) (*checker, error) {
 	return c, nil
 }
 
-// checker looks for everything that is wrong with a scenario.
+// checker validates a decoded scenario and collects all its errors and warnings.
 type checker struct {
 	*source.Decoder
 	*Scenario
-	values   []Param     // the current values of all parameters
-	bundled  []ObjectRef // objects of the manifests; nil: not read yet
+	values   []Param     // the effective values of all parameters
+	bundled  []ObjectRef // cached objects of the manifests; nil until first needed
 	language *condition.Language
 	machines []spec.Machine
-	notes    notes             // of what manifests and files ask for, and nothing does
-	services []*corev1.Service // of the manifests
-	later    []*corev1.Service // of files, which a step may apply
-	typed    []string          // scripts of the steps so far, which may define functions
-	end      time.Duration     // 0: not known
+	notes    notes             // warnings about settings in manifests and files that have no effect
+	services []*corev1.Service // Services defined in the manifests
+	later    []*corev1.Service // Services defined in files that a step may apply
+	typed    []string          // scripts of the steps checked so far, which may define shell functions
+	end      time.Duration     // end time of the run; 0 if unknown
 }
 
 func newChecker(from Source, set []Param) *checker {
@@ -135,7 +137,7 @@ func newChecker(from Source, set []Param) *checker {
 		Scenario: &Scenario{origin: from, set: set}}
 }
 
-// wrong reports a mistake of the field behind a pointer.
+// errorf reports an error at the file position of a decoded field, which is identified by a pointer to it.
 func (c *checker) wrong(field any, format string, args ...any) {
 	c.Problems.At(c.Place(field), format, args...)
 }
@@ -152,7 +154,7 @@ var (
 	claimNumber  = regexp.MustCompile(`^C[0-9]{2,3}$`)
 )
 
-// ValidName reports whether a scenario may have that name.
+// ValidName reports whether name is a valid scenario name: lowercase letters, digits and dashes.
 func ValidName(name string) bool { return scenarioName.MatchString(name) }
 
 func (c *checker) check() {
@@ -194,10 +196,10 @@ func (c *checker) check() {
 	c.checkDrill()
 }
 
-// Sealed reports whether the scenario is a learner's copy of a drill, whose contents nothing may tell.
+// Sealed reports whether the scenario is a learner's copy of a drill, whose contents must not be revealed.
 func (s *Scenario) Sealed() bool { return s.origin.Sealed }
 
-// Problem returns something that was found wrong with what stands at a path of the file, as expect[2].name.
+// ProblemAt returns a Problem positioned at a path in the scenario file, such as expect[2].name.
 func (s *Scenario) Problem(path, format string, args ...any) source.Problem {
 	problem := source.Problem{File: s.origin.Name, Line: 1, Column: 1, Message: fmt.Sprintf(format, args...)}
 	if n := source.Parse(s.origin.Data, &source.Problems{}).Find(path); n != nil {
@@ -206,7 +208,7 @@ func (s *Scenario) Problem(path, format string, args ...any) source.Problem {
 	return problem
 }
 
-// ConditionNames returns the names that conditions of this scenario may use.
+// ConditionNames returns the machine, node and probe names that the scenario's conditions may refer to.
 func (s *Scenario) ConditionNames() condition.Names {
 	names := condition.Names{Machines: []string{}, Nodes: []string{}, Traffic: []string{}, Servers: []string{}}
 	for _, m := range s.Spec.Machines() {
@@ -224,12 +226,12 @@ func (s *Scenario) ConditionNames() condition.Names {
 	return names
 }
 
-// isNode reports whether a machine is a Node: it runs containers and a kube-proxy.
+// isNode reports whether a machine is a Kubernetes Node, which runs containers and kube-proxy.
 func (s *Scenario) isNode(m spec.Machine) bool {
 	return m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && s.Spec.Install == spec.Kubeadm
 }
 
-// unique reports the second and later of equal names.
+// checkUnique reports an error if name is already in seen, and then adds it.
 func (c *checker) unique(seen map[string]bool, name *string, what string) {
 	if *name == "" {
 		return
@@ -240,10 +242,10 @@ func (c *checker) unique(seen map[string]bool, name *string, what string) {
 	seen[*name] = true
 }
 
-// machine reports a name that no machine has.
+// checkMachineName reports an error if a non-empty name does not refer to a machine in the cluster.
 func (c *checker) machine(name *string, what string) {
 	names := c.machineNames()
-	unread := c.Cluster.isCopy() && c.Dump == nil // which is reported already
+	unread := c.Cluster.isCopy() && c.Dump == nil // the failure to read the cluster dump has already been reported
 	if *name != "" && !slices.Contains(names, *name) && !unread {
 		c.wrong(name, "%s: no machine %q%s; there are: %s", what, *name, source.Suggest(*name, names), shortList(names))
 	}
@@ -256,14 +258,14 @@ func shortList(words []string) string {
 	return strings.Join(words, ", ")
 }
 
-// warn reports something at an offset of a field's text that is accepted but probably a mistake.
+// warn reports a likely mistake that is nevertheless accepted, at the given offset in a field's text.
 func (c *checker) warn(field any, offset int, format string, args ...any) {
 	line, column := c.Place(field).Place(offset)
 	c.Warnings = append(c.Warnings, source.Problem{File: c.origin.Name, Line: line, Column: column,
 		Message: fmt.Sprintf(format, args...)})
 }
 
-// workload reports whether a manifest, a step or a file on a machine may create a workload of that name. If not, hint
+// lookupWorkload reports whether a manifest, a step or a file on a machine may create the named workload. If not, hint
 // suggests a similar name.
 func (c *checker) workload(name string) (hint string, known bool) {
 	namespace, plain, found := strings.Cut(name, "/")
@@ -283,7 +285,7 @@ func (c *checker) workload(name string) (hint string, known bool) {
 		}
 		near = append(near, strings.TrimPrefix(o.Namespace+"/"+o.Name, "default/"))
 	}
-	if namespace == "kube-system" { // of the cluster itself
+	if namespace == "kube-system" { // the cluster's own workloads are not in the manifests
 		return "", true
 	}
 	texts := []string{}
@@ -293,8 +295,8 @@ func (c *checker) workload(name string) (hint string, known bool) {
 	for _, s := range append(slices.Clone(c.Solutions), c.Wrong...) {
 		texts = append(texts, s.Run)
 	}
-	for _, files := range c.Files { // any order: one is enough
-		for _, f := range files { // any order: one is enough
+	for _, files := range c.Files { // any order: a match in any file is sufficient
+		for _, f := range files { // any order: a match in any file is sufficient
 			texts = append(texts, f.Text)
 		}
 	}
@@ -307,7 +309,8 @@ func (c *checker) workload(name string) (hint string, known bool) {
 	return hint, false
 }
 
-// checkCondition compiles a condition and reports its mistakes with their places. It returns nil if there are any.
+// checkCondition compiles a condition and reports any errors with their positions. It returns nil if the condition is
+// empty, invalid or prevalidated.
 func (c *checker) checkCondition(text *Condition) *condition.Condition {
 	if *text == "" || c.vetted() {
 		return nil

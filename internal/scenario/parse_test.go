@@ -27,7 +27,7 @@ func TestStepMayCallAFunctionOfAnEarlierStep(t *testing.T) {
 	require.ErrorContains(t, err, `unknown command "upgrad"`)
 }
 
-// The checks that are left out for a vetted file must neither find anything nor change the
+// The checks that Parse skips for a prevalidated file must neither find errors nor change the parsed scenario.
 func TestBuiltinsAreTheSameWhenTheyAreTakenAsVetted(t *testing.T) {
 	for _, name := range Builtins() {
 		from, err := Builtin(name)

@@ -17,9 +17,9 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// FromObjects makes the scenario of files with Kubernetes objects. Where some of them are the state of a cluster, with
-// its nodes or where its pods run, a copy of that cluster is built, and files that no API server has printed are
-// applied to it; otherwise all are applied to a new cluster. each is that of dump.Options.
+// FromObjects builds a scenario from files of Kubernetes objects. If some files describe the state of a cluster (its
+// Nodes or scheduled Pods), the scenario copies that cluster and applies the files that did not come from an API
+// server. Otherwise all files are applied to a new cluster. each is passed on as dump.Options.Each.
 func FromObjects(files []Source, each func(int, func(int)), set ...Param) (*Scenario, error) {
 	if !slices.ContainsFunc(files, func(f Source) bool { return dump.IsState(f.Data) }) {
 		return FromManifests(files, set...)
@@ -39,7 +39,7 @@ func FromObjects(files []Source, each func(int, func(int)), set ...Param) (*Scen
 		case "kubernetes":
 			in.Kubernetes = Scalar(p.Value)
 		case "clock":
-			in.Clock.Time, _ = time.Parse(time.RFC3339, p.Value) // Parse reports a wrong one
+			in.Clock.Time, _ = time.Parse(time.RFC3339, p.Value) // Parse reports an invalid value later
 		}
 	}
 	options := in.dumpOptions()
@@ -51,20 +51,20 @@ func FromObjects(files []Source, each func(int, func(int)), set ...Param) (*Scen
 	return FromDump(d, wanted, set...)
 }
 
-// isCopy reports whether the cluster begins with the state of another one.
+// isCopy reports whether the cluster starts from the dump or etcd snapshot of another cluster.
 func (in *Cluster) isCopy() bool { return in.From != "" || len(in.Dump) > 0 }
 
-// dumpOptions says how the files of a copy are read.
+// dumpOptions returns the options for reading the copied cluster's files.
 func (in *Cluster) dumpOptions() dump.Options {
 	options := dump.Options{Release: string(in.Kubernetes)}
 	if !in.Clock.IsZero() {
-		options.Latest = in.Clock.Add(-BootLeadTimes[1]) // before the machines are switched on
+		options.Latest = in.Clock.Add(-BootLeadTimes[1]) // timestamps must precede the time at which the machines are powered on
 	}
 	return options
 }
 
-// checkDump starts the cluster with the objects of another one, instead of new ones. It reports whether the machines
-// come from that cluster, too.
+// checkDump loads the copied cluster's objects as the initial state of the cluster. It reports whether the machines
+// also come from the copy.
 func (c *checker) checkDump(in *Cluster, s *spec.Cluster) (machines bool) {
 	place, key := c.Place(&in.Dump), "dump"
 	if in.From != "" {
@@ -76,14 +76,14 @@ func (c *checker) checkDump(in *Cluster, s *spec.Cluster) (machines bool) {
 	}
 	switch {
 	case d == nil:
-		return true // so that nothing more is said about machines
+		return true // suppress follow-up errors about machines
 	case d.NeedsMachines():
 		if d.FillState(s); in.Addons {
 			c.Problems.At(place, "%s: the add-ons come from the snapshot; leave out addons", key)
 		}
 	default:
 		machines = true
-		// any order: problems are sorted
+		// any order: problems are sorted before they are reported
 		for what, given := range map[string]bool{"install": in.Install != "", "topology": in.Topology != "",
 			"controlPlanes": in.ControlPlanes.Given, "etcd": in.Etcd.Given, "workers": in.Workers.Given,
 			"zones": len(in.Zones) > 0, "addons": in.Addons} {
@@ -103,7 +103,7 @@ func (c *checker) checkDump(in *Cluster, s *spec.Cluster) (machines bool) {
 	return machines
 }
 
-// readDump reads the files of from and dump. If that fails, it reports why and returns nil.
+// readDump reads the files named by cluster.from and cluster.dump. On failure it reports the problem and returns nil.
 func (c *checker) readDump(in *Cluster, place *source.Node, key string) *dump.Dump {
 	var files []dump.File
 	complete := true
@@ -137,13 +137,13 @@ func (c *checker) readDump(in *Cluster, place *source.Node, key string) *dump.Du
 	return nil
 }
 
-// CopiedFrom returns the paths of the files that the cluster is a copy of.
+// CopiedFrom returns the paths of the dump and snapshot files from which the cluster is copied.
 func (s *Scenario) CopiedFrom() (paths []string) {
 	if s.Dump == nil {
 		return nil
 	}
 	for _, f := range s.Dump.Files {
-		if s.origin.Dump == nil { // the scenario has named it
+		if s.origin.Dump == nil { // the path came from the scenario file and is relative to it
 			f.Name = filepath.Join(filepath.Dir(s.origin.Name), f.Name)
 		}
 		paths = append(paths, f.Name)
@@ -151,7 +151,8 @@ func (s *Scenario) CopiedFrom() (paths []string) {
 	return paths
 }
 
-// RenameCopiedFiles gives the files of CopiedFrom other names in a scenario's document.
+// RenameCopiedFiles rewrites the dump and snapshot file names in a scenario's YAML tree. names must be in the same
+// order as the result of CopiedFrom.
 func (s *Scenario) RenameCopiedFiles(document *source.Node, names []string) {
 	if len(names) > 0 && s.Cluster.From != "" {
 		document.Put([]string{"cluster", "from"}, names[0])
@@ -162,11 +163,12 @@ func (s *Scenario) RenameCopiedFiles(document *source.Node, names []string) {
 	}
 }
 
-// FromDump makes the scenario of a cluster that was printed with kubectl get, to which manifests are applied. Its
-// parameters: lose=node/a, zone/b or control-plane/c switches machines off after a minute, drain=node/a drains a node
-// then, for=20m is how long the run goes on after that, add=a:2 gives the cluster two copies of the node a from the
-// start. All workloads are to have their pods in the end. Its error is a *source.Problems, or says which parameter is
-// wrong.
+// FromDump builds a scenario that copies a cluster from its "kubectl get" output, applies the given manifests, and
+// expects every workload to be ready at the end.
+//
+// The scenario has four parameters. lose=node/a (or zone/b, control-plane/c) powers off machines after one minute;
+// drain=node/a drains a node at that time; for=20m sets how long the run continues afterward; and add=a:2 adds two
+// copies of node a from the start. The error is a *source.Problems or describes an invalid parameter.
 func FromDump(d *dump.Dump, manifests []Source, set ...Param) (*Scenario, error) {
 	var names []string
 	for _, f := range d.Files {
@@ -201,22 +203,23 @@ func FromDump(d *dump.Dump, manifests []Source, set ...Param) (*Scenario, error)
 	return Parse(Source{Name: first, Data: []byte(text.String()), Manifests: manifests, Dump: d}, set...)
 }
 
-// asJSON writes a value so that it can stand in YAML.
+// asJSON encodes a value as JSON so that it can be embedded in YAML.
 func asJSON(value any) string {
 	text, err := json.Marshal(value)
 	if err != nil {
-		return "" // cannot be: there is only text in it
+		return "" // unreachable: only strings are marshaled
 	}
 	return string(text)
 }
 
-// LostAt is when something happens to the cluster of a dump.
+// DisruptionTime is the scenario time at which FromDump scenarios lose or drain machines.
 const LostAt = time.Minute
 
-// lookLonger is how long the run goes on after the look, so that a drain that has given up can say so.
+// drainReportMargin extends a run past the observation period, so that a drain that timed out can report its error.
 const lookLonger = 10 * time.Second
 
-// happening writes the steps and the length of a dump's scenario, and returns the parameters that are left.
+// disruptionYAML returns the params, duration and steps sections of a FromDump scenario, and the parameters that it did
+// not consume.
 func happening(d *dump.Dump, set []Param) (text string, left []Param, err error) {
 	values := map[string]string{"lose": "", "drain": "", "add": "", "for": "10m"}
 	for _, p := range set {
@@ -259,6 +262,7 @@ func happening(d *dump.Dump, set []Param) (text string, left []Param, err error)
 	return text + fmt.Sprintf("duration: %s\nsteps: %s\n", LostAt+length+lookLonger, asJSON(steps)), left, nil
 }
 
-// BootLeadTimes are how long before the scenario's clock the machines are switched on. The first in which the cluster gets
-// ready is taken. chosen: most need a minute, and in two hours each limit of Prepare has passed.
+// BootLeadTimes lists how long before the scenario's start time the machines are powered on. The first value that gives
+// the cluster enough time to become ready is used. A heuristic: most clusters need a minute, and two hours exceeds
+// every timeout in runner's Prepare.
 var BootLeadTimes = [...]time.Duration{2 * time.Minute, 10 * time.Minute, 2 * time.Hour}

@@ -19,17 +19,18 @@ func (s *Summary) Matches(query string) bool {
 	return true
 }
 
-// UnknownScenario returns the error for a name that no built-in scenario has. It suggests the nearest names.
+// UnknownScenario returns the error for a name that matches no built-in scenario. The message suggests similar names.
 func UnknownScenario(name string) error {
 	return fmt.Errorf("unknown scenario %q%s; ksim list --all shows all", name, SuggestScenarios(name))
 }
 
-// SuggestScenarios returns a hint that names the built-in scenarios most like a name, or "" if none is like it.
+// SuggestScenarios returns a "did you mean" hint with the built-in scenarios most similar to name, or "" if there are
+// none.
 func SuggestScenarios(name string) string {
 	return suggestBuiltins(name, func(Summary) bool { return true })
 }
 
-// SuggestDrills is SuggestScenarios for drills only.
+// SuggestDrills is like SuggestScenarios but considers only drills.
 func SuggestDrills(name string) string {
 	return suggestBuiltins(name, func(s Summary) bool { return s.Drill })
 }
@@ -39,7 +40,7 @@ func suggestBuiltins(name string, wanted func(Summary) bool) string {
 	if err != nil {
 		return "" // the hint is optional
 	}
-	// The scenarios of the guide come first, so that they win a tie.
+	// Put the guide's scenarios first so that they win ties.
 	var inGuide []string
 	for _, chapter := range Guide() {
 		inGuide = slices.Concat(inGuide, chapter.Lessons, chapter.Drills)
@@ -61,7 +62,8 @@ func suggestBuiltins(name string, wanted func(Summary) bool) string {
 	return source.DidYouMean(source.Similar(name, candidates))
 }
 
-// SuggestTopologies returns a hint that names the built-in topologies most like a name, or "" if none is like it.
+// SuggestTopologies returns a "did you mean" hint with the built-in topologies most similar to name, or "" if there are
+// none.
 func SuggestTopologies(name string) string {
 	var candidates []source.Candidate
 	for _, topology := range TopologyNames() {

@@ -15,26 +15,27 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// This file applies --set NAME=VALUE to the section cluster of a scenario. NAME is a field of that section, a flag of
-// a component, or one of the names that reports use (see namedSettings). Parameters are handled in parameters.go.
+// This file applies --set NAME=VALUE overrides to a scenario's cluster section. NAME is a field of that section, a
+// component flag, or one of the setting names used in reports (see namedSettings). Scenario parameters are handled in
+// parameters.go.
 
-// clusterEditor changes the section cluster of a parsed file, before it is decoded and checked.
+// clusterEditor applies --set overrides to the cluster section of a YAML tree before it is decoded and validated.
 type clusterEditor struct {
 	root    *source.Node
 	origin  Source
-	given   []Param  // what the user has set, without the parameters of the scenario
-	remarks []string // sentences that say what else was changed
+	given   []Param  // the user's --set values, excluding scenario parameters
+	remarks []string // messages about other settings that were adjusted as a consequence
 
 	current  Param            // the named setting that is being applied
-	assigned map[string]Param // by path below cluster: the value that the user has given it, and by which name
-	conflict error            // of the first path that has got two values
+	assigned map[string]Param // for each path in the cluster section, the assigned value and the override that assigned it
+	conflict error            // error for the first path that was assigned two different values
 }
 
-// durationSetting is the one name for --set that is outside the section cluster: the length of the run.
+// durationSetting is the --set name for the length of the run, the only setting outside the cluster section.
 const durationSetting = "duration"
 
-// apply makes the changes. params are the names of the scenario's parameters, for messages. It returns an error for an
-// unknown or ambiguous name. Most values are checked later, together with the rest of the file.
+// apply applies all overrides. params lists the scenario's parameter names, for use in error messages. It returns an
+// error for an unknown or ambiguous name. Most values are validated later, with the rest of the file.
 func (e *clusterEditor) apply(params []string) error {
 	var fields, named []Param
 	e.assigned = map[string]Param{}
@@ -69,7 +70,7 @@ func (e *clusterEditor) apply(params []string) error {
 	return e.conflict
 }
 
-// get returns the node at a path below cluster, or nil.
+// get returns the YAML node at a path in the cluster section, or nil.
 func (e *clusterEditor) get(path ...string) *source.Node {
 	node := e.root.Get("cluster").Meant()
 	for _, key := range path {
@@ -78,7 +79,7 @@ func (e *clusterEditor) get(path ...string) *source.Node {
 	return node
 }
 
-// text returns the scalar at a path below cluster, or "".
+// text returns the scalar value at a path in the cluster section, or "".
 func (e *clusterEditor) text(path ...string) string {
 	if node := e.get(path...); node != nil {
 		return node.Text
@@ -86,12 +87,13 @@ func (e *clusterEditor) text(path ...string) string {
 	return ""
 }
 
-// put sets the value at a path below cluster.
+// put sets the value at a path in the cluster section.
 func (e *clusterEditor) put(value string, path ...string) {
 	e.root.Put(append([]string{"cluster"}, path...), value)
 }
 
-// assign is put for a value that the user has asked for. It notes a conflict if another name has set the same path.
+// assign is like put, but for a value that the user requested. It records a conflict if another override has set the
+// same path to a different value.
 func (e *clusterEditor) assign(value string, path ...string) {
 	key := strings.Join(path, ".")
 	if earlier, found := e.assigned[key]; found && earlier.Value != value && e.conflict == nil {
@@ -102,7 +104,7 @@ func (e *clusterEditor) assign(value string, path ...string) {
 	e.put(value, path...)
 }
 
-// isGiven reports whether the user has set a name.
+// isOverridden reports whether the user passed --set for the given name.
 func (e *clusterEditor) isGiven(name string) bool {
 	return slices.ContainsFunc(e.given, func(p Param) bool { return p.Name == name })
 }
@@ -113,7 +115,7 @@ func (e *clusterEditor) remark(format string, args ...any) {
 	}
 }
 
-// release returns the cluster's Kubernetes release. If that is invalid, it returns the default.
+// release returns the cluster's Kubernetes release, or the default release if it is unset or invalid.
 func (e *clusterEditor) release() *api.Release {
 	for _, name := range []string{e.text("kubernetes"), e.origin.Release} {
 		if release, err := api.ParseRelease(name); err == nil {
@@ -123,7 +125,7 @@ func (e *clusterEditor) release() *api.Release {
 	return api.ReleaseOf(api.DefaultMinor)
 }
 
-// controlPlanes returns the number of control plane nodes that the section asks for.
+// controlPlanes returns the number of control plane nodes that the cluster section specifies.
 func (e *clusterEditor) controlPlanes() int {
 	node := e.get("controlPlanes")
 	switch topology := spec.Topology(e.text("topology")); {
@@ -138,7 +140,7 @@ func (e *clusterEditor) controlPlanes() int {
 	return 1
 }
 
-// adaptTopology makes the fields topology, controlPlanes and etcd agree after the user has set only some of them.
+// adaptTopology keeps the topology, controlPlanes and etcd fields consistent when the user overrides only some of them.
 func (e *clusterEditor) adaptTopology() {
 	topology := spec.Topology(e.text("topology"))
 	switch {
@@ -169,14 +171,15 @@ func (e *clusterEditor) adaptTopology() {
 	}
 }
 
-// setsWholeTopology reports whether the user has given a named topology or a file, and not only where etcd runs.
+// setsWholeTopology reports whether the topology override is a named topology or a file, rather than just single,
+// stacked or external.
 func (e *clusterEditor) setsWholeTopology() bool {
 	return slices.ContainsFunc(e.given, func(p Param) bool {
 		return p.Name == "topology" && !slices.Contains(topologyKinds(), p.Value)
 	})
 }
 
-// adaptAddons switches kubeadm's add-ons off if the user asks for an installation without kubeadm.
+// adaptAddons disables kubeadm's add-ons if the user selects an installation without kubeadm.
 func (e *clusterEditor) adaptAddons() {
 	if e.isGiven("install") && e.text("install") == string(spec.Systemd) && e.text("addons") == "true" &&
 		!e.isGiven("addons") {
@@ -199,7 +202,8 @@ func (e *clusterEditor) dropMissingFlags() {
 	}
 }
 
-// setByName applies a setting that is neither a parameter nor a field of the cluster.
+// setByName applies an override that is neither a scenario parameter nor a cluster field: a named setting or a
+// component flag.
 func (e *clusterEditor) setByName(s Param, params []string) error {
 	if named := findNamedSetting(s.Name); named != nil {
 		if err := named.apply(e, s.Value); err != nil {
@@ -231,14 +235,14 @@ func (e *clusterEditor) setByName(s Param, params []string) error {
 	return nil
 }
 
-// fieldSynonyms maps words that people use for fields of the cluster to these fields. Some are also flags, which
-// nobody means when they type --set version=v1.30.
+// fieldSynonyms maps commonly used synonyms to cluster field names. Some synonyms are also component flags, but a user
+// who types --set version=v1.30 does not mean the flag.
 var fieldSynonyms = map[string]string{
 	"master": "controlPlanes", "masters": "controlPlanes", "members": "controlPlanes", "nodes": "workers",
 	"release": "kubernetes", "version": "kubernetes",
 }
 
-// unknownName returns the error for a name that cannot be set.
+// unknownSettingError returns the error for a name that --set does not accept.
 func (e *clusterEditor) unknownName(name string, params []string) error {
 	word := e.origin.Name
 	if e.origin.Builtin {
@@ -263,17 +267,18 @@ func (e *clusterEditor) unknownName(name string, params []string) error {
 		"components; see ksim show %s --settings", word, name, e.suggestName(name, params), own, word)
 }
 
-// suggestName returns ` (did you mean "x"?)` for a name that can be set and is like the unknown one, or "".
+// suggestName returns ` (did you mean "x"?)` with a valid setting that resembles the unknown name, or "" if there is
+// none.
 func (e *clusterEditor) suggestName(unknown string, params []string) string {
 	const didYouMean = " (did you mean %q?)"
 	if field := fieldSynonyms[strings.ToLower(unknown)]; field != "" {
 		return fmt.Sprintf(didYouMean, field)
 	}
-	common := slices.Concat(params, clusterFields(), slices.Sorted(maps.Keys(flagDescriptions))) // any order: sorted
+	common := slices.Concat(params, clusterFields(), slices.Sorted(maps.Keys(flagDescriptions))) // any order: the map keys are sorted
 	for _, named := range namedSettings() {
 		common = append(common, named.name)
 	}
-	const shortestPart = 5 // fewer letters are part of too many names
+	const shortestPart = 5 // shorter substrings match too many names
 	contains := func(name string) bool {
 		return len(unknown) >= shortestPart && strings.Contains(strings.ToLower(name), strings.ToLower(unknown))
 	}
@@ -283,7 +288,7 @@ func (e *clusterEditor) suggestName(unknown string, params []string) string {
 	return source.Suggest(unknown, slices.Concat(common, flagNames(e.release())))
 }
 
-// inManifests reports whether a manifest in the file has a key of that name.
+// inManifests reports whether any inline manifest in the file contains a key with the given name.
 func (e *clusterEditor) inManifests(name string) bool {
 	manifests := e.root.Get("manifests")
 	return manifests != nil && slices.ContainsFunc(manifests.Items, func(manifest *source.Node) bool {
@@ -299,7 +304,7 @@ func inMilliseconds(value string) string {
 	return value
 }
 
-// setFields sets fields of the cluster.
+// setFields writes overrides of cluster fields into the YAML tree.
 func setFields(root *source.Node, fields []Param) {
 	if i := slices.IndexFunc(fields, func(f Param) bool { return f.Name == "topology" }); i >= 0 {
 		replaceTopology(root, fields[i].Value)
@@ -313,7 +318,7 @@ func setFields(root *source.Node, fields []Param) {
 	}
 }
 
-// keepMedian turns the time at a path into {p50: time}, so that a p99 can be set beside it.
+// keepMedian rewrites the duration at a path as {p50: duration}, so that a p99 can be added next to it.
 func keepMedian(root *source.Node, path []string) {
 	at := root
 	for _, key := range path {
@@ -326,7 +331,7 @@ func keepMedian(root *source.Node, path []string) {
 
 func clusterFields() []string { return source.Keys(reflect.TypeFor[Cluster]()) }
 
-// isClusterField reports whether a name is a field of the section cluster, or one below it: kubernetes,
+// isClusterField reports whether name is a field of the cluster section or a path below one, such as kubernetes or
 // flags.kubelet.node-status-update-frequency.
 func isClusterField(name string) bool {
 	first, _, _ := strings.Cut(name, ".")

@@ -10,15 +10,15 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Setting is something that --set can name.
+// Setting describes a value that --set can refer to by name.
 type Setting struct {
 	Name        string
-	Value       string // in this scenario, as --set takes it; "" if it is Fixed
+	Value       string // the value in this scenario, in --set syntax; empty if Fixed is true
 	Description string
-	Fixed       bool // it cannot be changed, and Description says why
+	Fixed       bool // true if the setting cannot be changed; Description then explains why
 }
 
-// flagDescriptions explains the flags that reports name, and those that belong to them.
+// flagDescriptions holds descriptions of the flags that reports mention, and of related flags.
 var flagDescriptions = map[string]string{
 	"node-monitor-grace-period": "how long a node may send no heartbeat before it is marked NotReady",
 	podEvictionTimeoutFlag:      "how long after a node's last heartbeat its pods are deleted (up to v1.12)",
@@ -29,7 +29,7 @@ var flagDescriptions = map[string]string{
 	"pod-max-in-unschedulable-pods-duration": "how long the scheduler waits at most before it tries a Pending pod again",
 }
 
-// Setting returns the setting that a report calls by that name. ok is false if there is none.
+// Setting looks up a setting by the name used in reports. ok is false if there is no such setting.
 func (s *Scenario) Setting(name string) (setting Setting, ok bool) {
 	if named := findNamedSetting(name); named != nil {
 		setting = Setting{Name: name, Description: named.description, Fixed: named.current == nil}
@@ -43,13 +43,13 @@ func (s *Scenario) Setting(name string) (setting Setting, ok bool) {
 		return Setting{}, false
 	}
 	if i := slices.IndexFunc(s.Params, func(p Param) bool { return p.Name == name }); i >= 0 {
-		setting.Value = s.Params[i].Value // --set prefers the parameter
+		setting.Value = s.Params[i].Value // a scenario parameter takes precedence over a setting of the same name
 	}
 	return setting, true
 }
 
-// Settings returns the settings that matter to the scenario: those that decided something in a run of it, whose names
-// the caller passes, then the flags that it sets, its parameters, and the shape of its cluster.
+// Settings returns the settings relevant to the scenario. It starts with those named in decisive, which affected the
+// outcome of a run, followed by the scenario's flags, its parameters, and the shape of its cluster.
 func (s *Scenario) Settings(decisive []string) []Setting {
 	var all []Setting
 	add := func(setting Setting) {
@@ -57,7 +57,7 @@ func (s *Scenario) Settings(decisive []string) []Setting {
 			all = append(all, setting)
 		}
 	}
-	// The load balancer's health checks come up in most runs, and seldom matter most.
+	// List the load balancer's health check settings last: they appear in most runs but are rarely the most important.
 	isHealthCheck := func(name string) bool { return name == "fall" || name == "rise" }
 	others := slices.DeleteFunc(slices.Clone(decisive), isHealthCheck)
 	for _, name := range append(others, decisive...) {
@@ -78,7 +78,7 @@ func (s *Scenario) Settings(decisive []string) []Setting {
 		add(Setting{Name: p.Name, Value: p.Value, Description: "a parameter of this scenario"})
 	}
 	add(Setting{Name: "kubernetes", Value: s.Spec.Kubernetes, Description: "the release, with its defaults and behaviour"})
-	if s.Dump != nil { // the machines are those of the copied cluster
+	if s.Dump != nil { // the machines come from the copied cluster and cannot be overridden
 		return all
 	}
 	add(Setting{Name: "controlPlanes", Value: strconv.Itoa(s.Spec.ControlPlanes),
@@ -92,8 +92,8 @@ func (s *Scenario) Settings(decisive []string) []Setting {
 	return all
 }
 
-// Scaled returns the value multiplied by numerator/denominator, in the same notation. Whole numbers stay whole, and
-// are at least 1. ok is false if the value is neither a number nor a duration.
+// Scaled returns the setting's value multiplied by numerator/denominator, in the same notation. Integers stay integers
+// and are at least 1. ok is false if the value is neither a number nor a duration.
 func (s Setting) Scaled(numerator, denominator int) (value string, ok bool) {
 	if n, err := strconv.Atoi(s.Value); err == nil {
 		return strconv.Itoa(max(n*numerator/denominator, 1)), true
@@ -107,21 +107,22 @@ func (s Setting) Scaled(numerator, denominator int) (value string, ok bool) {
 	return "", false
 }
 
-// Suggestion returns a change that is worth trying next, as NAME=VALUE: the first of the scenario's own suggestions,
-// or else a shorter time for a setting that decided something in a run, or else a larger cluster. decisive is as for
-// Settings. It never suggests what has been set already, and returns "" if nothing is left.
+// Suggestion returns an override worth trying next, as NAME=VALUE. It prefers the scenario's own suggestions, then a
+// shorter timeout for one of the decisive settings (see Settings), then a larger cluster. It skips settings that are
+// already overridden, and returns "" if none remain.
 func (s *Scenario) Suggestion(decisive []string) string {
 	candidates := slices.Clone(s.Try)
 	for _, name := range []string{"tolerationSeconds", podEvictionTimeoutFlag, "node-monitor-grace-period",
 		"leaseDurationSeconds", "election-timeout"} {
-		// A lone controller manager waits for its own old Lease after a restart, which is seldom the point.
+		// With one control plane node, the Lease duration only delays a restarted controller manager, which is rarely of
+		// interest.
 		if !slices.Contains(decisive, name) || name == "leaseDurationSeconds" && s.Spec.ControlPlanes == 1 {
 			continue
 		}
 		setting, _ := s.Setting(name)
 		value, ok := setting.Scaled(1, 2)
 		if name == "tolerationSeconds" {
-			value, ok = setting.Scaled(1, 5) // 60 is what people usually choose in place of 300
+			value, ok = setting.Scaled(1, 5) // users commonly lower the default of 300 to 60
 		}
 		if ok && value != setting.Value {
 			candidates = append(candidates, name+"="+value)
@@ -145,7 +146,7 @@ func (s *Scenario) Suggestion(decisive []string) string {
 	return ""
 }
 
-// isSet reports whether the user has set a name, or another one that changes the same thing.
+// isSet reports whether the user has overridden the named setting, or another setting with the same effect.
 func (s *Scenario) isSet(name string) bool {
 	related := [][]string{{"topology", "controlPlanes", "etcd"}, {"leaseDurationSeconds", leaseDurationFlag}}
 	return slices.ContainsFunc(s.set, func(p Param) bool {

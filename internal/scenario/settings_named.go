@@ -13,7 +13,7 @@ import (
 	"ksim/sim/lb/balancer"
 )
 
-// Names of the components and flags that several settings refer to.
+// Names of components and flags that several settings refer to.
 const (
 	apiServer         = "kube-apiserver"
 	controllerManager = "kube-controller-manager"
@@ -27,13 +27,13 @@ const (
 	retryPeriodFlag           = "leader-elect-retry-period"
 )
 
-// namedSetting is a setting that reports name, and that is neither a flag nor a top-level field of the cluster.
+// namedSetting is a setting that reports mention by name but that is neither a flag nor a top-level cluster field.
 type namedSetting struct {
 	name        string
 	description string
-	// apply changes the flags or fields behind the name. Its error says why that is not possible.
+	// apply sets the flags or fields that implement the setting. It returns an error if the setting cannot be changed.
 	apply func(e *clusterEditor, value string) error
-	// current returns the value in a scenario, as --set takes it. It is nil if the setting cannot be changed.
+	// current returns the setting's value in a scenario, in --set syntax. It is nil if the setting cannot be changed.
 	current func(s *Scenario) string
 }
 
@@ -101,7 +101,7 @@ func namedSettings() []namedSetting {
 const schedulerConfigOnly = "the scheduler has no flag for it; a step must write a KubeSchedulerConfiguration file " +
 	"and start the scheduler with --config"
 
-// findNamedSetting returns the setting of that name, or nil.
+// findNamedSetting returns the setting with the given name, or nil.
 func findNamedSetting(name string) *namedSetting {
 	all := namedSettings()
 	if i := slices.IndexFunc(all, func(s namedSetting) bool { return s.name == name }); i >= 0 {
@@ -110,7 +110,7 @@ func findNamedSetting(name string) *namedSetting {
 	return nil
 }
 
-// fixedSetting is a value that reports name and that --set cannot change, for the given reason.
+// fixedSetting returns a named setting that --set refuses to change, citing the given reason.
 func fixedSetting(name, reason string) namedSetting {
 	return namedSetting{
 		name:        name,
@@ -119,8 +119,8 @@ func fixedSetting(name, reason string) namedSetting {
 	}
 }
 
-// balancerSetting is a field of the section loadBalancer, under the name that the load balancer's own configuration
-// file has for it.
+// balancerSetting returns a named setting for a field of the loadBalancer section. name is the setting's name in the
+// load balancer's own configuration file.
 func balancerSetting(name, field, description string, current func(*spec.LoadBalancer) any) namedSetting {
 	return namedSetting{
 		name:        name,
@@ -135,7 +135,7 @@ func balancerSetting(name, field, description string, current func(*spec.LoadBal
 	}
 }
 
-// parseSeconds reads a time that is given as a number of seconds (60) or as a duration (1m).
+// parseSeconds parses a duration given either as a number of seconds (60) or with a unit (1m).
 func parseSeconds(value string) (time.Duration, error) {
 	if _, err := strconv.Atoi(value); err == nil {
 		value += "s"
@@ -147,7 +147,8 @@ func parseSeconds(value string) (time.Duration, error) {
 	return d, nil
 }
 
-// setTolerationSeconds sets the tolerations that the API server adds to every pod that has none for these two taints.
+// setTolerationSeconds sets the default tolerations that the API server adds to pods for the not-ready and unreachable
+// taints.
 func (e *clusterEditor) setTolerationSeconds(value string) error {
 	d, err := parseSeconds(value)
 	if err != nil {
@@ -164,8 +165,8 @@ func (e *clusterEditor) setTolerationSeconds(value string) error {
 	return nil
 }
 
-// setElectionTime sets a time of leader election wherever leaders are elected: as a flag of the controller manager and
-// the scheduler, and as a field of kube-vip's lease.
+// setElectionTime sets a leader election timing for every component that elects a leader: the controller manager, the
+// scheduler and kube-vip.
 func (e *clusterEditor) setElectionTime(flag, kubeVIPField, value string) error {
 	d, err := parseSeconds(value)
 	if err != nil {
@@ -181,7 +182,8 @@ func (e *clusterEditor) setElectionTime(flag, kubeVIPField, value string) error 
 	return nil
 }
 
-// setBalancerField sets a field of the load balancer. Whether its kind has that field is checked later.
+// setBalancerField sets a field of the loadBalancer section. Validation later checks whether the field applies to that
+// kind of load balancer.
 func (e *clusterEditor) setBalancerField(field, value string) error {
 	isCopy := e.get("dump") != nil || e.get("from") != nil
 	if e.text("loadBalancer") == "false" || e.get("loadBalancer") == nil && e.controlPlanes() == 1 && !isCopy {
@@ -203,16 +205,16 @@ func (e *clusterEditor) setBalancerField(field, value string) error {
 	return nil
 }
 
-// timeout is a time in the section cluster that has to fit to others.
+// timeoutSetting is a duration in the cluster section that must stay consistent with related durations.
 type timeout struct {
-	label string   // for remarks
-	path  []string // below cluster
+	label string   // the name shown in messages to the user
+	path  []string // path of the field in the cluster section
 	value time.Duration
-	given bool // the user has set it, so it must stay
+	given bool // true if the user set the value, so it must not be adjusted
 }
 
-// adaptTimeouts changes the times that no longer fit to one that the user has set by name. A component would refuse
-// to start otherwise: a lease of 8 s cannot have the default renew deadline of 10 s.
+// adaptTimeouts adjusts durations that conflict with one that the user has overridden. Otherwise a component would
+// refuse to start: for example, an 8s lease is incompatible with the default 10s renew deadline.
 func (e *clusterEditor) adaptTimeouts(named []Param) {
 	given := func(names ...string) bool {
 		return slices.ContainsFunc(named, func(p Param) bool { return slices.Contains(names, p.Name) })
@@ -226,7 +228,7 @@ func (e *clusterEditor) adaptTimeouts(named []Param) {
 		return t
 	}
 
-	// The defaults are those of client-go's leader election, in all releases. kube-vip has the same.
+	// These are the client-go leader election defaults in all releases. kube-vip uses the same values.
 	const lease, renew, retry = 15 * time.Second, 10 * time.Second, 2 * time.Second
 	leaseGiven := given("leaseDurationSeconds", leaseDurationFlag)
 	renewGiven := given("renewDeadline", renewDeadlineFlag)
@@ -249,8 +251,8 @@ func (e *clusterEditor) adaptTimeouts(named []Param) {
 	}
 }
 
-// adaptElection restores what client-go demands: lease duration > renew deadline > 1.2 * retry period. It keeps the
-// proportions of the defaults, 15 : 10 : 2, in multiples of unit.
+// adaptElection adjusts leader election timings to satisfy client-go's constraint: lease duration > renew deadline >
+// 1.2 * retry period. It keeps the default ratio of 15:10:2 and rounds down to multiples of unit.
 func (e *clusterEditor) adaptElection(unit time.Duration, lease, renew, retry *timeout) {
 	change := func(t *timeout, value time.Duration, why string) {
 		if t.given {
@@ -277,8 +279,8 @@ func (e *clusterEditor) adaptElection(unit time.Duration, lease, renew, retry *t
 	}
 }
 
-// adaptRaft restores what etcd demands: the election timeout is at least five heartbeat intervals. It keeps the
-// proportion of the defaults, 10 : 1.
+// adaptRaft adjusts etcd's timings so that the election timeout is at least five heartbeat intervals, as etcd requires.
+// It keeps the default ratio of 10:1.
 func (e *clusterEditor) adaptRaft(timeoutGiven bool) {
 	timeout, err := strconv.Atoi(cmp.Or(e.text("flags", "etcd", "election-timeout"), "1000"))
 	if err != nil {

@@ -13,29 +13,29 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Topology is a section cluster that has a name, or a file of its own.
+// Topology is a cluster definition that is either built in under a name or loaded from its own file.
 type Topology struct {
 	Name  string
 	Title string
 	Spec  *spec.Cluster
-	// Value is what --set topology= takes: the name, or the whole section.
+	// Value is the argument for --set topology=: either the topology's name or its entire cluster section.
 	Value string
-	// Of is the name or the file of the topology that this one varies, and Set the fields of its cluster that differ.
-	// "": it is no variant.
+	// Of is the name or file of the base topology from which this one is derived, and Overrides lists the cluster fields
+	// that differ. Of is empty if the topology is not derived from another.
 	Of  string
 	Set []Param
-	// Policy is what it must keep; nil: there is none.
+	// Policy holds the availability limits that the topology must meet, or nil if there are none.
 	Policy *availability.Policy
 }
 
-// pattern is a file of the folder topologies that is read with parameters, and the name of what it is then.
+// builtinTopology defines a named topology as a file in the topologies directory plus parameter values.
 type pattern struct {
 	name, file string
 	set        []Param
-	balancer   *variant // nil: that of the file
+	balancer   *variant // replaces the file's load balancer; nil keeps it
 }
 
-// variant is a load balancer that every topology with several control plane nodes can have.
+// balancerVariant is an alternative load balancer that any topology with several control plane nodes can use.
 type variant struct{ suffix, settings, title string }
 
 func variants() []variant {
@@ -52,13 +52,13 @@ func variants() []variant {
 	}
 }
 
-// ExampleTopology is the topology that is listed with each kind of load balancer.
+// ExampleTopology is the one topology that listings show with every kind of load balancer.
 const ExampleTopology = "stacked-3"
 
-// twoBalancers ends the names of topologies with a pair of load balancers.
+// twoBalancersSuffix is the name suffix of topologies that have a pair of load balancers.
 const twoBalancers = "-two-balancers"
 
-// patterns returns all built-in topologies, and how many of them are listed: those come first.
+// builtinTopologies returns all built-in topologies. The first listed entries are the ones shown in listings.
 func patterns() (all []pattern, listed int) {
 	all = []pattern{{name: "single", file: "single"}}
 	for members := 2; members <= 7; members++ {
@@ -83,7 +83,7 @@ func patterns() (all []pattern, listed int) {
 	return slices.Concat(all, examples, others), len(all) + len(examples)
 }
 
-// patternOf returns the built-in topology of that name, nil if there is none.
+// findBuiltinTopology returns the built-in topology with the given name, or nil if there is none.
 func patternOf(name string) *pattern {
 	all, _ := patterns()
 	if i := slices.IndexFunc(all, func(p pattern) bool { return p.name == name }); i >= 0 {
@@ -92,11 +92,12 @@ func patternOf(name string) *pattern {
 	return nil
 }
 
-// IsTopology reports whether a built-in topology has that name, listed or not.
+// IsTopology reports whether name is a built-in topology, including those that listings omit.
 func IsTopology(name string) bool { return patternOf(name) != nil }
 
-// TopologyNames returns the names of the built-in topologies: those with one load balancer, those with two, and
-// ExampleTopology with each other kind of load balancer. The other topologies take the same suffixes.
+// TopologyNames returns the names of the built-in topologies shown in listings: each one with one and with two load
+// balancers, and ExampleTopology with every other kind of load balancer. The other topologies accept the same name
+// suffixes.
 func TopologyNames() []string {
 	all, listed := patterns()
 	return namesOf(all[:listed], (*pattern).named)
@@ -104,7 +105,8 @@ func TopologyNames() []string {
 
 func (p *pattern) named() string { return p.name }
 
-// BalancerSuffixes returns the endings that give a topology another load balancer, each with a description.
+// BalancerSuffixes returns the topology name suffixes that select a different load balancer, each paired with a
+// description.
 func BalancerSuffixes() [][2]string {
 	all := [][2]string{{twoBalancers, "two load balancers that share an address"}}
 	for _, v := range variants() {
@@ -113,16 +115,16 @@ func BalancerSuffixes() [][2]string {
 	return all
 }
 
-// read returns the file with the parameters in their places.
+// load parses the topology's file and returns its YAML tree with parameters substituted.
 func (p *pattern) read() *source.Node {
 	data, err := scenarios.Files.ReadFile("topologies/" + p.file + ".yaml")
 	if err != nil {
-		panic(err) // cannot fail: the file is part of the program
+		panic(err) // cannot fail: the file is embedded in the binary
 	}
 	c := newChecker(Source{Name: p.file + ".yaml"}, p.set)
 	root := source.Parse(data, c.Problems)
 	if err := errors.Join(c.parameters(root, nil), c.Problems.Err()); err != nil {
-		panic(err) // cannot fail: the same
+		panic(err) // cannot fail: the embedded file is known to be valid
 	}
 	if p.balancer != nil {
 		*root.Get("cluster").Get("loadBalancer") = *source.Parse([]byte(p.balancer.settings), c.Problems)
@@ -131,8 +133,8 @@ func (p *pattern) read() *source.Node {
 	return root
 }
 
-// topologyOf returns the section cluster that a value of the field topology stands for: a name or the section itself.
-// nil: it says only where etcd runs, or nothing that is known.
+// resolveTopology returns the cluster section that a "topology" field refers to, either by name or inline. It returns
+// nil if the value is only a TopologyKind or is unknown.
 func topologyOf(value *source.Node) *source.Node {
 	if value.Kind == source.Map {
 		return value
@@ -143,7 +145,8 @@ func topologyOf(value *source.Node) *source.Node {
 	return nil
 }
 
-// NamedTopology returns a built-in topology. Its error names the nearest one.
+// NamedTopology returns the built-in topology with the given name. The error for an unknown name suggests similar
+// names.
 func NamedTopology(name string) (*Topology, error) {
 	p := patternOf(name)
 	if p == nil {
@@ -160,8 +163,8 @@ func NamedTopology(name string) (*Topology, error) {
 	return t, err
 }
 
-// ParseTopology reads a file with a section cluster: one of its own, or a scenario, of which only that counts. Its
-// error is a *source.Problems.
+// ParseTopology parses the cluster section of a topology file or of a scenario file, whose other sections are ignored.
+// The error is a *source.Problems.
 func ParseTopology(from Source) (*Topology, error) {
 	c := newChecker(from, nil)
 	c.Problems.Wanted = "a section cluster:"
@@ -186,7 +189,7 @@ func ParseTopology(from Source) (*Topology, error) {
 	return c.topology(root)
 }
 
-// topology checks the section cluster of a file.
+// checkTopologyFile decodes and validates the title, policy and cluster sections of a topology file.
 func (c *checker) topology(root *source.Node) (*Topology, error) {
 	fillTopology(root)
 	if title := root.Get("title"); title != nil {
@@ -207,7 +210,7 @@ func (c *checker) topology(root *source.Node) (*Topology, error) {
 	return t, nil
 }
 
-// checkLimits reports what a policy leaves open. A limit that was forgotten would always be kept.
+// checkPolicyLimits rejects empty entries in an availability policy, because a forgotten limit would always be met.
 func (c *checker) checkLimits(n *source.Node) {
 	if len(n.Pairs) == 0 && (n.Kind == source.Null || n.Kind == source.Map) {
 		c.Problems.At(n, "no limit; want one as policy: {write: {minutesPerYear: 60, recovery: 5m}}")
@@ -217,7 +220,8 @@ func (c *checker) checkLimits(n *source.Node) {
 	}
 }
 
-// fillTopology puts the fields of the topology that a cluster names beside those that it has.
+// expandTopology merges the fields of the topology that a cluster section refers to into that section. Fields set in
+// the section take precedence.
 func fillTopology(root *source.Node) {
 	i := slices.IndexFunc(root.Pairs, func(p source.Pair) bool { return p.Key.Text == "cluster" })
 	if i < 0 {
@@ -233,16 +237,16 @@ func fillTopology(root *source.Node) {
 		zones, dealt := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
 		*cluster = (*cluster).Filled([]string{"topology"}, from, value)
 		if value.Kind != source.Map && zones != nil && dealt != nil {
-			*dealt = *zones // the topology's own zones do not exist in this cluster
+			*dealt = *zones // use the cluster's zones, since the topology's own zones do not exist in it
 		}
 		if slices.Contains(topologyKinds(), value.Text) {
-			return // single is a kind, too
+			return // "single" is both a topology name and a kind, so stop to avoid expanding it forever
 		}
 	}
 }
 
-// replaceTopology makes room in a scenario's cluster for a topology that was asked for with --set. Its workers stay, as
-// steps name them.
+// replaceTopology removes the cluster fields that a topology given with --set will define. The workers are kept,
+// because steps refer to them by name.
 func replaceTopology(root *source.Node, text string) {
 	cluster := root.Get("cluster").Meant()
 	if cluster == nil || cluster.Kind != source.Map {
@@ -265,14 +269,14 @@ func replaceTopology(root *source.Node, text string) {
 	*cluster = *cluster.Filled(without, &source.Node{}, nil)
 }
 
-// TopologyKind says where etcd runs.
+// TopologyKind specifies where etcd runs: single, stacked or external.
 type TopologyKind string
 
 func topologyKinds() []string {
 	return []string{string(spec.Single), string(spec.Stacked), string(spec.External)}
 }
 
-// DecodeNode reads a kind: what a name stands for has been put in its place.
+// DecodeNode decodes a TopologyKind. Named topologies have already been expanded at this point.
 func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
 	names := append(topologyKinds(), TopologyNames()[1:]...)
 	if !slices.Contains(topologyKinds(), n.Text) {
@@ -283,7 +287,7 @@ func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
 	*k = TopologyKind(n.Text)
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of the "topology" field.
 func (k *TopologyKind) Schema() map[string]any {
 	all, _ := patterns()
 	return source.OrParameter(map[string]any{"enum": append(topologyKinds(), namesOf(all[1:], (*pattern).named)...)},

@@ -13,23 +13,23 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// A variant is a built-in scenario with changed settings. Its author wrote the title, the lesson, the questions, the
-// names of the steps and the expectations for other settings, so any of them may be false now. A variant therefore
-// keeps only what happens: the cluster, the workloads, the probes and the commands.
+// A variant is a built-in scenario with overridden settings. The title, lesson, questions, step names and expectations
+// were written for the original settings and may no longer be true. A variant therefore keeps only the cluster, the
+// workloads, the probes and the commands.
 
-// Mode says what Parse does with the author's statements if settings are changed.
+// OverrideMode determines whether Parse keeps a scenario's title, lesson and expectations when settings are overridden.
 type Mode int
 
 const (
-	// AsWritten keeps everything. It is the mode for a user's own file, for drills, and for checks of scenarios.
+	// AsWritten keeps the whole scenario. It is used for users' own files, for drills, and for "ksim check".
 	AsWritten Mode = iota
-	// Variant drops all statements. Nothing in a run of the scenario can then pass or fail.
+	// Variant drops the title, lesson and all expectations, so a run can neither pass nor fail.
 	Variant
-	// JudgedVariant keeps the expectations, and the names and expected results of the steps.
+	// CheckedVariant is like Variant but keeps the expectations and the steps' names and expected results.
 	JudgedVariant
 )
 
-// mode returns the mode in which the scenario was parsed. Without changed settings, that is always AsWritten.
+// mode returns the mode in which the scenario was parsed. It is always AsWritten if no settings were overridden.
 func (s *Scenario) mode() Mode {
 	if len(s.set) == 0 {
 		return AsWritten
@@ -37,19 +37,19 @@ func (s *Scenario) mode() Mode {
 	return s.origin.Mode
 }
 
-// Judged reports whether a run of the scenario passes or fails. If not, its verdict is Open.
+// ChecksExpectations reports whether a run of the scenario can pass or fail. If not, the run's verdict is "open".
 func (s *Scenario) Judged() bool { return s.mode() != Variant }
 
-// Changes returns the parameters and settings that were passed to Parse.
+// Overrides returns the parameter and setting overrides that were passed to Parse.
 func (s *Scenario) Changes() []Param { return s.set }
 
-// HasParam reports whether the scenario's file has a parameter of that name, in params or in vary.
+// HasParam reports whether the scenario file declares the named parameter in "params" or "vary".
 func (s *Scenario) HasParam(name string) bool {
 	return slices.ContainsFunc(s.Params, func(p Param) bool { return p.Name == name })
 }
 
-// Unchanged returns the scenario as its file has it, without Changes. Only a changed duration stays, so that runs of
-// both cover the same time. The error is that of Parse: a user's file may be invalid without the changes.
+// WithoutOverrides reparses the scenario without its overrides. An overridden duration is kept, so that runs of both
+// versions cover the same time. It can fail like Parse, because a user's file may be invalid without the overrides.
 func (s *Scenario) Unchanged() (*Scenario, error) {
 	unchanged, err := parse(s.origin, nil, s.seed)
 	if err == nil && slices.ContainsFunc(s.set, func(p Param) bool { return p.Name == durationSetting }) {
@@ -58,14 +58,15 @@ func (s *Scenario) Unchanged() (*Scenario, error) {
 	return unchanged, err
 }
 
-// SameAs reports whether another version of the scenario has the same cluster and the same parameters.
+// SameAs reports whether another version of the scenario has the same cluster and parameters, and the duration is not
+// overridden.
 func (s *Scenario) SameAs(other *Scenario) bool {
 	return reflect.DeepEqual(s.Spec, other.Spec) && slices.Equal(s.Params, other.Params) &&
 		s.Cluster.Clock.Equal(other.Cluster.Clock.Time) &&
 		!slices.ContainsFunc(s.set, func(p Param) bool { return p.Name == durationSetting })
 }
 
-// ChangesText writes the changes for people: workers=5, kubernetes=v1.30. Long values are shortened.
+// FormatOverrides formats the overrides for display, as in "workers=5, kubernetes=v1.30". Long values are truncated.
 func (s *Scenario) ChangesText() string {
 	const longest = 60
 	var texts []string
@@ -79,8 +80,8 @@ func (s *Scenario) ChangesText() string {
 	return strings.Join(texts, ", ")
 }
 
-// dropStatements removes what a variant does not keep. It runs before the checks, so that an expectation about a
-// machine that no longer exists is not an error.
+// stripForVariant removes the sections that a variant does not keep. It runs before validation, so that an expectation
+// about a machine that no longer exists is not an error.
 func (s *Scenario) dropStatements() {
 	s.Title = "Changed: " + s.ChangesText()
 	s.Lesson, s.Claims, s.Questions, s.Notes = "", nil, nil, nil
@@ -90,8 +91,8 @@ func (s *Scenario) dropStatements() {
 	}
 }
 
-// dropStepStatements removes the names and expected results of the steps. It runs after the checks, which allow more
-// in a step that is expected to fail.
+// stripStepExpectations removes the names and expected results of the steps. It runs after validation, which is more
+// lenient with steps that are expected to fail.
 func (s *Scenario) dropStepStatements() {
 	for i := range s.Steps {
 		step := &s.Steps[i]
@@ -101,8 +102,8 @@ func (s *Scenario) dropStepStatements() {
 	}
 }
 
-// sortSteps puts the steps of a parsed file in the order of their times, which a parameter may have changed. A step
-// without at stays behind the step above it.
+// sortSteps sorts the steps in a YAML tree by start time, which a parameter may have changed. A step without "at" stays
+// after the step that precedes it.
 func sortSteps(steps *source.Node) {
 	if steps == nil {
 		return
@@ -113,7 +114,7 @@ func sortSteps(steps *source.Node) {
 		if node := step.Get("at"); node != nil {
 			var err error
 			if at, err = time.ParseDuration(node.Text); err != nil {
-				return // the decoder reports it
+				return // the decoder reports the invalid duration later
 			}
 		}
 		times[step] = at
@@ -121,13 +122,13 @@ func sortSteps(steps *source.Node) {
 	slices.SortStableFunc(steps.Items, func(a, b *source.Node) int { return cmp.Compare(times[a], times[b]) })
 }
 
-// VariantError says that a built-in scenario cannot run with the changed settings. The user has not written its file,
-// so the message names steps and settings instead of lines.
+// VariantError reports that a built-in scenario cannot run with the given overrides. Since the user did not write the
+// file, the message refers to steps and settings rather than line numbers.
 type VariantError struct {
 	Scenario string
-	Changes  string   // as ChangesText writes them
-	Reasons  []string // without duplicates
-	InSteps  bool     // some reasons are about steps, which only a copy of the file can change
+	Changes  string   // the overrides, as formatted by FormatOverrides
+	Reasons  []string // why the scenario cannot run, without duplicates
+	InSteps  bool     // true if some reasons concern steps, which can be changed only by editing a copy of the file
 }
 
 func (e *VariantError) Error() string {
@@ -145,13 +146,14 @@ func (e *VariantError) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// CannotBegin returns the *VariantError for a variant whose run does not begin. obstacle is the error of Run.Prepare.
+// StartupError returns a *VariantError for a variant whose cluster fails to start. obstacle is the error from the
+// runner's Prepare method.
 func (s *Scenario) CannotBegin(obstacle error) error {
 	reason := strings.TrimPrefix(obstacle.Error(), "stuck: ")
 	return &VariantError{Scenario: s.Name, Changes: s.ChangesText(), Reasons: []string{reason}}
 }
 
-// variantError converts the problems of a variant to a *VariantError. Other errors are returned as they are.
+// variantError converts a variant's validation problems to a *VariantError. Other errors are returned unchanged.
 func (c *checker) variantError(err error) error {
 	var problems *source.Problems
 	if !errors.As(err, &problems) {
@@ -176,7 +178,7 @@ func (c *checker) variantError(err error) error {
 	return e
 }
 
-// removedMachines returns the machines that the unchanged scenario has and the variant does not.
+// removedMachines returns the machines that exist in the original scenario but not in the variant.
 func (c *checker) removedMachines() []string {
 	unchanged, err := c.Unchanged()
 	if err != nil {
@@ -191,7 +193,7 @@ func (c *checker) removedMachines() []string {
 	return names
 }
 
-// mentions returns those of the machines whose names appear in the step.
+// mentionedMachines returns those of the given machine names that appear in the step.
 func (s *Step) mentions(machines []string) []string {
 	words := strings.FieldsFunc(s.On+" "+string(s.When)+" "+s.Run, func(r rune) bool {
 		return r != '-' && !unicode.IsLetter(r) && !unicode.IsDigit(r)
@@ -199,7 +201,7 @@ func (s *Step) mentions(machines []string) []string {
 	return slices.DeleteFunc(slices.Clone(machines), func(name string) bool { return !slices.Contains(words, name) })
 }
 
-// stepAt returns the step that is written at a line of the file, or nil.
+// stepAt returns the step whose definition includes the given line of the file, or nil.
 func (c *checker) stepAt(line int) *Step {
 	for i := range c.Steps {
 		step := &c.Steps[i]
@@ -216,12 +218,13 @@ func (c *checker) stepAt(line int) *Step {
 	return nil
 }
 
-// finishVariant completes a variant that has passed the checks.
+// finishVariant strips step expectations from a validated variant where required, and removes file positions from its
+// warnings.
 func (c *checker) finishVariant() {
 	if !c.Judged() {
 		c.dropStepStatements()
 	}
-	// Built-in scenarios have no warnings of their own, so these are about the settings, which are on no line.
+	// Built-in scenarios have no warnings of their own, so all warnings concern overrides, which have no file position.
 	var warnings []source.Problem
 	for _, w := range c.Warnings {
 		warning := source.Problem{File: c.Name, Message: w.Message}
@@ -232,7 +235,7 @@ func (c *checker) finishVariant() {
 	c.Warnings = warnings
 }
 
-// warnOfChangedDrill warns if a built-in drill is to be played on another cluster than the one it was written for.
+// warnOfChangedDrill warns if overrides change the cluster for which a built-in drill was written.
 func (c *checker) warnOfChangedDrill() {
 	changesCluster := slices.ContainsFunc(c.set, func(p Param) bool { return !c.HasParam(p.Name) })
 	if c.origin.Builtin && len(c.Grade) > 0 && changesCluster {

@@ -15,7 +15,8 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write golden files anew")
 
-// Every mistake of a file is told at once, with its place. The golden files hold what a user reads.
+// All errors in a file are reported at once, each with its position. The golden files hold the messages that a user
+// sees.
 func TestEveryMistakeIsToldWithItsPlace(t *testing.T) {
 	files, err := filepath.Glob("testdata/wrong/*.yaml")
 	require.NoError(t, err)
@@ -37,8 +38,9 @@ func TestEveryMistakeIsToldWithItsPlace(t *testing.T) {
 	}
 }
 
-// What is accepted and hardly meant so is told once, with its places: kinds that are only stored, fields that nothing
-// acts on or that the release drops, workloads that nobody makes, expectations that cannot fail.
+// Valid but probably unintended input causes one warning that lists all its positions. This covers kinds that are only
+// stored, fields that are ignored or that the release drops, workloads that nothing creates, and expectations that
+// cannot fail.
 func TestWhatHasNoEffectIsToldOnceWithItsPlaces(t *testing.T) {
 	for _, name := range []string{"manifests", "expectations"} {
 		file, golden := "testdata/noted/"+name+".yaml", "testdata/noted/"+name+".txt"
@@ -94,7 +96,8 @@ expect:
 	require.ErrorContains(t, err, `p.yaml:7:`)
 }
 
-// What no parameter is called may be a field of the cluster, whether the file has it, a part of it, or nothing.
+// An override that is not a parameter may name a cluster field, whether the cluster section is missing, inline, or
+// supplied by a parameter.
 func TestFieldsOfTheClusterCanBeSet(t *testing.T) {
 	for _, cluster := range []string{"", "cluster: {workers: 2}\n", "params: {c: {workers: 2}}\ncluster: ${c}\n"} {
 		s, err := Parse(Source{Name: "f.yaml", Data: []byte("ksim: 1\nname: f\n" + cluster)}, Param{"kubernetes", "v1.30"},
@@ -127,7 +130,7 @@ func TestClusterDefaultsAreThoseOfTheDocuments(t *testing.T) {
 	require.Equal(t, "cp-1", s.Spec.Server())
 }
 
-// No input makes the parser panic, and what it refuses it refuses with a place.
+// FuzzParse checks that no input makes the parser panic and that every error has a position.
 func FuzzParse(f *testing.F) {
 	for _, pattern := range []string{"../../scenarios/*/*.yaml", "testdata/wrong/*.yaml"} {
 		files, err := filepath.Glob(pattern)

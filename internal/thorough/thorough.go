@@ -1,5 +1,5 @@
-// Package thorough decides how much tests play. `go test ./...` takes less than two minutes: it leaves out what takes
-// many seconds, and plays only some of many cases of one kind. CI plays everything: KSIM_TESTS=all go test ./...
+// Package thorough controls how exhaustively tests run. By default, `go test ./...` takes less than two minutes because
+// it skips slow tests and samples large families of similar cases. CI runs everything with KSIM_TESTS=all go test ./...
 //
 // Start reading at Skip.
 package thorough
@@ -10,14 +10,14 @@ import (
 	"testing"
 )
 
-// All reports whether the tests play everything.
+// All reports whether the full test suite is enabled with KSIM_TESTS=all.
 func All() bool { return os.Getenv("KSIM_TESTS") == "all" }
 
-// Without returns the mechanism that a test should switch off with sim.Kernel.Break, to show that it notices; "" if
-// there is none. test/scenarios/mechanisms_test.go sets it.
+// BrokenMechanism returns the name of the mechanism that a test should disable with sim.Kernel.Break to prove that the
+// test can fail, or "" if there is none. It is set by test/scenarios/mechanisms_test.go.
 func Without() string { return os.Getenv("KSIM_WITHOUT") }
 
-// Skip skips a test that takes many seconds.
+// Skip skips a slow test unless the full test suite is enabled.
 func Skip(t *testing.T) {
 	t.Helper()
 	if !All() {
@@ -25,8 +25,8 @@ func Skip(t *testing.T) {
 	}
 }
 
-// OneOf runs about one test in n, and skips the others. The test's name decides, so adding a test changes nothing for
-// the rest.
+// OneOf runs about one in n tests and skips the rest, unless the full test suite is enabled. The choice depends only on
+// the test's name, so adding a test does not affect the others.
 func OneOf(n uint32, t *testing.T) {
 	t.Helper()
 	name := fnv.New32a()

@@ -59,7 +59,7 @@ func benchmarkCodec(b *testing.B, r *Resource, obj Object) {
 			_, _ = Decode(r, value, 17)
 		}
 	})
-	b.Run("changed", func(b *testing.B) { // a later version, of which most was seen before
+	b.Run("changed", func(b *testing.B) { // decodes a new version of an object whose previous version is known
 		codec, revision := NewCodec(), int64(0)
 		before := Stored{Value: value, Object: obj}
 		b.ReportAllocs()
@@ -68,7 +68,7 @@ func benchmarkCodec(b *testing.B, r *Resource, obj Object) {
 			_, _ = codec.DecodeAfter(r, value, revision, before)
 		}
 	})
-	b.Run("again", func(b *testing.B) { // the second API server decodes the same write
+	b.Run("again", func(b *testing.B) { // a second API server decodes the same write
 		codec := NewCodec()
 		b.ReportAllocs()
 		for b.Loop() {

@@ -12,29 +12,29 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// The functions below are Client.Do with Go types. They wait as long as the client does, and return its errors.
+// The functions below are typed wrappers around Client.Do. They block until it returns and pass on its errors.
 
-// GetObject reads one object, linearizably. The object is shared: it must not be changed.
+// GetObject performs a linearizable read of one object. The result is shared and must not be modified.
 func GetObject[T Object](p *sim.Proc, c Client, namespace, name string) (T, error) {
 	return doTyped[T](p, c, &Request{Verb: Get, Resource: resourceOfType[T](), Namespace: namespace, Name: name})
 }
 
-// GetVersion reads one object that is at least as new as a resourceVersion; "0" is whatever the server has at hand, ""
-// the newest. The object is shared.
+// GetVersion reads one object at the given resourceVersion or newer. Version "0" accepts any cached state, and ""
+// requires the latest. The result is shared and must not be modified.
 func GetVersion[T Object](p *sim.Proc, c Client, key Key, version string) (T, error) {
 	return doTyped[T](p, c, &Request{Verb: Get, Resource: resourceOfType[T](), Namespace: key.Namespace, Name: key.Name,
 		ResourceVersion: version})
 }
 
-// ListOptions narrows a list.
+// ListOptions holds the selectors and resourceVersion of a list request.
 type ListOptions struct {
 	LabelSelector   labels.Selector
 	FieldSelector   fields.Selector
-	ResourceVersion string // "0": from the watch cache
+	ResourceVersion string // "0" allows the list to be served from the watch cache
 }
 
-// ListObjects reads the objects of a namespace, of all namespaces when it is "", and the revision of the list.
-// The objects are shared: they must not be changed.
+// ListObjects returns the objects in a namespace, or in all namespaces if it is "", and the list's resourceVersion. The
+// objects are shared and must not be modified.
 func ListObjects[T Object](p *sim.Proc, c Client, namespace string, o ListOptions) (
 	items []T, revision string, err error) {
 	resp, err := c.Do(p, &Request{Verb: List, Resource: resourceOfType[T](), Namespace: namespace,
@@ -49,51 +49,53 @@ func ListObjects[T Object](p *sim.Proc, c Client, namespace string, o ListOption
 	return items, resp.ResourceVersion, nil
 }
 
-// CreateObject creates obj, which it hands over, and returns what the server made of it.
+// CreateObject creates obj and returns the object as the server stored it. It takes ownership of obj.
 func CreateObject[T Object](p *sim.Proc, c Client, obj T) (T, error) {
 	return doTyped[T](p, c, writeRequest(Create, obj, ""))
 }
 
-// UpdateObject replaces an object; a conflict if it has changed since obj's resourceVersion. It hands obj over.
+// UpdateObject replaces an object. It returns a Conflict error if obj's resourceVersion is stale. It takes ownership of
+// obj.
 func UpdateObject[T Object](p *sim.Proc, c Client, obj T) (T, error) {
 	return doTyped[T](p, c, writeRequest(Update, obj, ""))
 }
 
-// UpdateStatus replaces an object's status. It hands obj over.
+// UpdateStatus replaces an object's status. It takes ownership of obj.
 func UpdateStatus[T Object](p *sim.Proc, c Client, obj T) (T, error) {
 	return doTyped[T](p, c, writeRequest(Update, obj, "status"))
 }
 
-// PatchOptions says what a patch is and what it applies to.
+// PatchOptions specifies the target and type of a patch.
 type PatchOptions struct {
 	Namespace, Name string
-	Subresource     string // "" or status
+	Subresource     string // either "" (the main resource) or "status"
 	Type            types.PatchType
 }
 
-// PatchObject patches an object and returns the outcome.
+// PatchObject applies a patch and returns the patched object.
 func PatchObject[T Object](p *sim.Proc, c Client, o PatchOptions, patch []byte) (T, error) {
 	return doTyped[T](p, c, &Request{Verb: Patch, Resource: resourceOfType[T](), Subresource: o.Subresource,
 		Namespace: o.Namespace, Name: o.Name, Patch: patch, PatchType: o.Type})
 }
 
-// DeleteOptions says how to delete.
+// DeleteOptions holds the options of a delete request.
 type DeleteOptions struct {
 	GracePeriodSeconds *int64
 	Preconditions      *metav1.Preconditions
 	PropagationPolicy  *metav1.DeletionPropagation
 }
 
-// DeleteObject asks for the deletion of an object of type T.
+// DeleteObject sends a delete request for the object of type T with the given key.
 func DeleteObject[T Object](p *sim.Proc, c Client, key Key, o DeleteOptions) error {
 	_, err := c.Do(p, &Request{Verb: Delete, Resource: resourceOfType[T](), Namespace: key.Namespace, Name: key.Name,
 		GracePeriodSeconds: o.GracePeriodSeconds, Preconditions: o.Preconditions, PropagationPolicy: o.PropagationPolicy})
 	return err
 }
 
-// CustomResources asks which kinds CustomResourceDefinitions make: of each the version that clients take.
+// CustomResources returns the resources defined by established CustomResourceDefinitions, each in its preferred
+// version.
 func CustomResources(p *sim.Proc, c Client) ([]*Resource, error) {
-	// It stands for discovery, which everybody may do.
+	// This list request stands in for API discovery, which all users are allowed to use.
 	resp, err := c.Do(p, &Request{Verb: List, Resource: CustomResourceDefinitions, User: "system:discovery"})
 	if err != nil {
 		return nil, err
@@ -138,11 +140,11 @@ func mustResourceOf(obj Object) *Resource {
 	return r
 }
 
-// IsConflict reports whether a write lost against another: 409 with reason Conflict.
+// IsConflict reports whether err is a write conflict: HTTP 409 with reason Conflict.
 func IsConflict(err error) bool { return apierrors.IsConflict(err) }
 
-// IsNotFound reports whether the object does not exist.
+// IsNotFound reports whether err is a NotFound API error.
 func IsNotFound(err error) bool { return apierrors.IsNotFound(err) }
 
-// IsAlreadyExists reports whether an object of that name exists.
+// IsAlreadyExists reports whether err is an AlreadyExists API error.
 func IsAlreadyExists(err error) bool { return apierrors.IsAlreadyExists(err) }

@@ -19,24 +19,26 @@ import (
 	"ksim/sim/api/defaults"
 )
 
-// Objects lie in etcd as kube-apiserver writes them: "k8s\x00", then a runtime.Unknown that names the type and holds
-// the object's own protobuf message (apimachinery pkg/runtime/serializer/protobuf/protobuf.go); objects without a Go
-// type as JSON. The resourceVersion is not stored: it is the revision of the write.
+// Objects are stored in etcd in kube-apiserver's format: "k8s\x00" followed by a runtime.Unknown that names the type
+// and wraps the object's protobuf message (apimachinery pkg/runtime/serializer/protobuf/protobuf.go). Objects without a
+// Go type are stored as JSON. The resourceVersion is not stored; it is the etcd revision of the write.
 
-// protobufMagic begins every protobuf value in etcd.
+// protobufMagic is the prefix of every protobuf value in etcd.
 const protobufMagic = "k8s\x00"
 
-// unknownTail ends a runtime.Unknown: fields 3 and 4, contentEncoding and contentType, both empty.
+// unknownTail is the suffix of an encoded runtime.Unknown: fields 3 and 4 (contentEncoding and contentType), both
+// empty.
 const unknownTail = "\x1a\x00\x22\x00"
 
-// message is what the generated types of k8s.io/api can do.
+// protoMessage is implemented by the generated protobuf types of k8s.io/api.
 type message interface {
 	Unmarshal([]byte) error
 	Size() int
-	MarshalToSizedBuffer([]byte) (int, error) // to the end of the buffer
+	MarshalToSizedBuffer([]byte) (int, error) // writes the message at the end of the buffer
 }
 
-// envelopeFor returns what comes before the raw message: the magic, and field 1 of runtime.Unknown, the type.
+// envelopeFor returns the bytes that precede the raw message: the magic prefix and field 1 (the type) of
+// runtime.Unknown.
 func envelopeFor(apiVersion, kind string) []byte {
 	var meta []byte
 	for i, text := range [...]string{apiVersion, kind} {
@@ -47,8 +49,8 @@ func envelopeFor(apiVersion, kind string) []byte {
 	return append(b, meta...)
 }
 
-// Encode returns the bytes that are stored for an object. The object is as it was when Encode returns.
-// Errors: an object that no resource of the API has and that is not unstructured.
+// Encode returns the bytes that are stored in etcd for obj. It leaves obj unchanged on return. It fails if obj is
+// neither unstructured nor of a registered type.
 func Encode(obj Object) ([]byte, error) { return EncodeInto(nil, obj) }
 
 // EncodeInto is like Encode, but reuses the memory of buffer if it is large enough.
@@ -70,7 +72,7 @@ func EncodeInto(buffer []byte, obj Object) ([]byte, error) {
 	head := len(r.envelope) + 1 + varintLen(uint64(size))
 	value := slices.Grow(buffer[:0], head+size+len(unknownTail))[:head+size+len(unknownTail)]
 	n := copy(value, r.envelope)
-	value[n] = 0x12 // field 2, raw
+	value[n] = 0x12 // protobuf tag of field 2 (raw) of runtime.Unknown
 	binary.PutUvarint(value[n+1:], uint64(size))
 	copy(value[head+size:], unknownTail)
 	if _, err := m.MarshalToSizedBuffer(value[head : head+size]); err != nil {
@@ -90,12 +92,12 @@ func varintLen(v uint64) int {
 
 var errNotStored = errors.New("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
 
-// Decode makes the object that value holds, with its type and with modRevision as its resourceVersion.
-// Errors: value is not what Encode makes of an object of that resource.
+// Decode decodes a stored value into an object and sets its TypeMeta and its resourceVersion, which is modRevision. It
+// fails if value is not a valid encoding of resource r.
 func Decode(r *Resource, value []byte, modRevision int64) (Object, error) {
 	obj := r.New()
 	m, typed := obj.(message)
-	if typed && len(value) > 0 && value[0] == '{' { // written with etcdctl put
+	if typed && len(value) > 0 && value[0] == '{' { // a JSON value, written with etcdctl put
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(value, obj); err != nil {
 			return nil, err
 		}
@@ -122,20 +124,20 @@ func Decode(r *Resource, value []byte, modRevision int64) (Object, error) {
 	return obj, nil
 }
 
-// identify completes a decoded object with what its message does not hold.
+// completeDecoded sets the fields that the protobuf message does not store, such as TypeMeta and resourceVersion.
 func identify(r *Resource, obj Object, modRevision int64) {
 	if t, ok := obj.GetObjectKind().(*metav1.TypeMeta); ok {
-		*t = r.typeMeta // SetGroupVersionKind would put the text together each time
+		*t = r.typeMeta // faster than SetGroupVersionKind, which rebuilds the apiVersion string on every call
 	} else {
 		obj.GetObjectKind().SetGroupVersionKind(r.GVK)
 	}
 	obj.SetResourceVersion(strconv.FormatInt(modRevision, 10))
 	if r == StatefulSets {
-		defaults.Set(obj) // the types of its claim templates
+		defaults.Set(obj) // restores the TypeMeta of the volume claim templates
 	}
 }
 
-// rawMessage cuts the object's own message out of a stored value.
+// rawMessage extracts the object's protobuf message from a stored value.
 func rawMessage(r *Resource, value []byte) ([]byte, error) {
 	if !bytes.HasPrefix(value, r.envelope) {
 		if !bytes.HasPrefix(value, []byte(protobufMagic)) {
@@ -155,16 +157,17 @@ func rawMessage(r *Resource, value []byte) ([]byte, error) {
 	return rest[n : n+int(size)], nil
 }
 
-// Codec decodes stored values once for everybody: the API servers of a simulation share it, and share the objects that
-// it returns. It holds no state of the cluster: apart from defaults, every answer is the one that the bytes give.
+// Codec caches decoded objects so that each stored value is decoded only once. All API servers of a simulation share
+// the codec and the objects it returns. It holds no cluster state: apart from defaulting, its results depend only on
+// the input bytes.
 //
-// A real API server fills in defaults whenever it reads. What simulated servers write has them already, so the codec
-// skips that work until Admit has seen a value without them.
+// A real API server applies defaults on every read. Values written by simulated servers are already defaulted, so the
+// codec skips that step until Admit has seen a value that lacks defaults.
 type Codec struct {
-	decoded  []decoded              // the slot of a revision is its remainder; a newer revision takes an older one's slot
-	siblings map[string]Stored      // pods by what their names begin with: the last one made of a template
-	numbered map[reflect.Type][]int // see fieldsOf
-	defaults bool                   // a stored value may lack its defaults
+	decoded  []decoded              // cache indexed by revision modulo its length; a newer revision evicts an older one
+	siblings map[string]Stored      // the most recently decoded new pod for each generateName prefix
+	numbered map[reflect.Type][]int // cached results of fieldsOf
+	defaults bool                   // set once etcd may hold a value that lacks its defaults
 }
 
 type decoded struct {
@@ -173,10 +176,11 @@ type decoded struct {
 	object   Object
 }
 
-// chosen: minutes of a small cluster and seconds of a large one; what has left is decoded again.
+// minDecodeCacheSize and maxDecodeCacheSize bound the number of cached objects. A heuristic: enough for minutes of
+// writes in a small cluster and seconds in a large one. Evicted values are decoded again.
 const memoMin, memoMax = 1 << 10, 1 << 12
 
-// NewCodec makes the codec of one simulation.
+// NewCodec returns an empty Codec for one simulation.
 func NewCodec() *Codec {
 	return &Codec{decoded: make([]decoded, memoMin), siblings: map[string]Stored{},
 		numbered: map[reflect.Type][]int{}}
@@ -189,23 +193,24 @@ func CodecOf(k *sim.Kernel) *Codec {
 	return k.Memo(codecKey{}, func() any { return NewCodec() }).(*Codec)
 }
 
-// Decode is Decode, with a memory. The object is shared: nobody may change it. value must never change.
+// Decode is a caching version of the Decode function. The result is shared and must not be modified, and value must
+// never be modified either.
 //
-// One might expect a write to leave the object it encoded here, so that nothing is decoded at all. But what comes back
-// from etcd is what the bytes say and not what the writer held: times lose their fractions of a second, empty lists
-// become absent ones, and the writer may still hold a part of its object.
+// A write cannot simply put the object it encoded into the cache, because a round trip through etcd changes it:
+// timestamps lose their fractional seconds and empty lists become nil. The writer may also still hold references into
+// its object.
 func (c *Codec) Decode(r *Resource, value []byte, modRevision int64) (Object, error) {
 	return c.DecodeAfter(r, value, modRevision, Stored{})
 }
 
-// Stored is an object with the value that it was decoded from.
+// Stored pairs an object with the etcd value it was decoded from.
 type Stored struct {
 	Value  []byte
-	Object Object // nil: none is known
+	Object Object // nil if no decoded object is available
 }
 
-// DecodeAfter is Decode for a caller that knows an earlier version of the object. The new version shares the fields
-// that have not changed with it. The result does not depend on before.
+// DecodeAfter is like Codec.Decode, but shares the memory of unchanged fields with before, an earlier version of the
+// object. The decoded content does not depend on before.
 func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before Stored) (Object, error) {
 	if obj := c.Known(value, modRevision); obj != nil {
 		return obj, nil
@@ -225,7 +230,7 @@ func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before
 	if err != nil {
 		return nil, err
 	}
-	if before.Object != nil { // few will ask for the state before, and its memory is wanted
+	if before.Object != nil { // evict the previous version, which is rarely read again, to free its memory
 		if was := c.slot(Revision(before.Object)); was.object == before.Object {
 			*was = decoded{}
 		}
@@ -236,8 +241,9 @@ func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before
 	return obj, nil
 }
 
-// Admit returns what is wrong with a value that somebody other than an API server wants to put into etcd. A real etcd
-// stores anything. Real API servers then fail to list that kind, or controllers crash, and ksim models neither.
+// Admit validates a value that a client other than an API server wants to write to etcd, and returns an error if ksim
+// cannot support it. A real etcd accepts any value, after which API servers fail to list that kind or controllers
+// crash; ksim models neither.
 func (c *Codec) Admit(key string, value []byte) error {
 	const unreadable = "ksim does not show API servers with an object that they cannot read: "
 	all := Resources()
@@ -254,7 +260,7 @@ func (c *Codec) Admit(key string, value []byte) error {
 	if err != nil {
 		return fmt.Errorf(unreadable+"%w", err)
 	}
-	if r.Plural == "" { // a custom resource
+	if r.Plural == "" { // custom resources need no further validation
 		return nil
 	}
 	if own := r.Key(read.GetNamespace(), read.GetName()); own != key {
@@ -270,7 +276,7 @@ func (c *Codec) Admit(key string, value []byte) error {
 	return nil
 }
 
-// Known returns the object of a value that was decoded not long ago, else nil. It does not keep value.
+// Cached returns the cached object for a recently decoded value, or nil. It does not retain value.
 func (c *Codec) Known(value []byte, modRevision int64) Object {
 	if d := c.slot(modRevision); d.revision == modRevision && sameBytes(d.value, value) {
 		return d.object
@@ -289,13 +295,14 @@ func (c *Codec) slot(revision int64) *decoded {
 	return &c.decoded[revision&int64(len(c.decoded)-1)]
 }
 
-// sameBytes compares first by identity: members and API servers mostly share one backing array.
+// sameBytes is like bytes.Equal with a fast path for identical slices, since etcd members and API servers usually share
+// one backing array.
 func sameBytes(a, b []byte) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || bytes.Equal(a, b))
 }
 
-// SameLabels reports whether two sets of labels, or of annotations, are equal. Mostly they are one map: the versions of
-// an object share theirs.
+// SameLabels reports whether two label or annotation maps are equal. It first checks for an identical map, which
+// successive versions of an object usually share.
 func SameLabels(a, b map[string]string) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() || maps.Equal(a, b)
 }

@@ -14,17 +14,17 @@ import (
 // Most writes change few fields of an object. Decoding only these saves time, and the versions of an
 // object share the memory of the other fields.
 
-// errIrregular says that a message has a field that its type lacks, or has its fields in an unusual order.
+// errNonCanonical reports a protobuf message with an unknown field or with fields out of order.
 var errIrregular = errors.New("the message is not as Encode writes it")
 
-// decodeAfter is Decode. It takes the fields whose bytes have not changed from the version before.
+// decodeAfter is like Decode, but copies fields whose bytes are unchanged from the previous version.
 func (c *Codec) decodeAfter(r *Resource, value []byte, modRevision int64, before Stored) (Object, error) {
 	is, err := rawMessage(r, value)
 	was, unknown := rawMessage(r, before.Value)
 	if _, typed := before.Object.(message); !typed || err != nil || unknown != nil {
 		return Decode(r, value, modRevision)
 	}
-	if r == StatefulSets { // identify changes them, so they cannot share memory
+	if r == StatefulSets { // completeDecoded mutates nested StatefulSet fields, so versions cannot share memory
 		return Decode(r, value, modRevision)
 	}
 	obj := r.New()
@@ -37,9 +37,10 @@ func (c *Codec) decodeAfter(r *Resource, value []byte, modRevision int64, before
 	return obj, nil
 }
 
-// decodeNewPod is Decode. The pod shares what it can with the last one of the same template.
+// decodeNewPod decodes a pod that has no previous version. The result shares memory with the last pod that had the same
+// generateName.
 func (c *Codec) decodeNewPod(value []byte, modRevision int64) (Object, error) {
-	raw, _ := rawMessage(Pods, value) // an error shows when the pod is decoded
+	raw, _ := rawMessage(Pods, value) // any error is reported by decodeAfter below
 	meta, _ := leading(raw, 1)
 	meta = content(meta)
 	name, _ := leading(meta, 1)
@@ -53,7 +54,7 @@ func (c *Codec) decodeNewPod(value []byte, modRevision int64) (Object, error) {
 	return obj, nil
 }
 
-// decodeChanges changes a struct that was decoded from the message was, so that it holds the message is.
+// decodeChanges updates into, a struct decoded from oldMsg, so that it matches newMsg.
 func (c *Codec) decodeChanges(into reflect.Value, is, was []byte) error {
 	fields, last := c.fieldsOf(into.Type()), protowire.Number(0)
 	for len(is) > 0 || len(was) > 0 {
@@ -93,7 +94,7 @@ func (c *Codec) decodeChanges(into reflect.Value, is, was []byte) error {
 	return nil
 }
 
-// decodeItems is decodeChanges for a list of structs that has kept its length. The list gets new memory.
+// decodeItems is like decodeChanges for a slice of structs whose length is unchanged. It allocates a new backing array.
 func (c *Codec) decodeItems(list reflect.Value, is, was []byte) error {
 	old := list.Slice(0, list.Len())
 	list.SetZero()
@@ -113,19 +114,20 @@ func (c *Codec) decodeItems(list reflect.Value, is, was []byte) error {
 	return nil
 }
 
-// numbersFields reports whether a type is a struct whose fields are those of its message. A time or a quantity is not.
+// isProtoStruct reports whether t is a struct whose fields map directly to protobuf fields. Times and quantities do not
+// qualify.
 func (c *Codec) numbersFields(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && len(c.fieldsOf(t)) > 0
 }
 
-// fieldsOf returns the index in a struct for each field number of its message, or -1.
+// fieldsOf returns a table from protobuf field number to struct field index in t. Unused numbers map to -1.
 func (c *Codec) fieldsOf(t reflect.Type) []int {
 	fields, known := c.numbered[t]
 	if known {
 		return fields
 	}
 	for i := range t.NumField() {
-		_, rest, _ := strings.Cut(t.Field(i).Tag.Get("protobuf"), ",") // as in bytes,2,opt,name=spec
+		_, rest, _ := strings.Cut(t.Field(i).Tag.Get("protobuf"), ",") // the tag has the form "bytes,2,opt,name=spec"
 		digits, _, _ := strings.Cut(rest, ",")
 		if number, err := strconv.Atoi(digits); err == nil {
 			for len(fields) <= number {
@@ -138,7 +140,7 @@ func (c *Codec) fieldsOf(t reflect.Type) []int {
 	return fields
 }
 
-// firstField returns the number of a message's first field, or the greatest number if there is none.
+// firstField returns the number of the first field in protobuf message m, or math.MaxInt32 if there is none.
 func firstField(m []byte) protowire.Number {
 	if number, _, n := protowire.ConsumeTag(m); n > 0 {
 		return number
@@ -146,8 +148,8 @@ func firstField(m []byte) protowire.Number {
 	return math.MaxInt32
 }
 
-// leading returns the fields of one number at the start of a message, and how many they are. A list has one for each
-// item.
+// leadingFields returns the consecutive fields with the given number at the start of m, and their count. A repeated
+// field occurs once per item.
 func leading(m []byte, number protowire.Number) (fields []byte, count int) {
 	end := 0
 	for end < len(m) {
@@ -160,7 +162,7 @@ func leading(m []byte, number protowire.Number) (fields []byte, count int) {
 	return m[:end], count
 }
 
-// content returns the message that a field holds.
+// fieldPayload returns the embedded message of a length-delimited protobuf field.
 func content(field []byte) []byte {
 	_, _, n := protowire.ConsumeTag(field)
 	m, _ := protowire.ConsumeBytes(field[max(n, 0):])

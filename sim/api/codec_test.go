@@ -59,7 +59,7 @@ func TestJSONThatSomebodyPutIntoEtcdHasItsType(t *testing.T) {
 	assert.Error(t, err)
 }
 
-// filled draws an object with something in every field that JSON knows, nested a few levels deep.
+// randomObject returns an object of resource r with randomly filled fields, nested a few levels deep.
 func filled(r *Resource, seed int64) Object {
 	obj := r.New()
 	if u, ok := obj.(*unstructured.Unstructured); ok {
@@ -69,7 +69,7 @@ func filled(r *Resource, seed int64) Object {
 		return obj
 	}
 	filler := randfill.NewWithSeed(seed).NilChance(0.3).NumElements(1, 2).MaxDepth(8).Funcs(
-		func(x *metav1.TypeMeta, _ randfill.Continue) {}, // not in protobuf
+		func(x *metav1.TypeMeta, _ randfill.Continue) {}, // TypeMeta is not part of the protobuf message
 		func(x *metav1.Time, _ randfill.Continue) { x.Time = time.Unix(1767225600, 0) },
 		func(x *metav1.MicroTime, _ randfill.Continue) { x.Time = time.Unix(1767225600, 123456000) },
 		func(x *metav1.Duration, _ randfill.Continue) { x.Duration = time.Second },
@@ -123,7 +123,7 @@ func TestWhatIsNotAStoredValueIsRefused(t *testing.T) {
 		_, err := Decode(Leases, value, 1)
 		assert.Error(t, err, "%q", value)
 	}
-	rapid.Check(t, func(t *rapid.T) { // never panics
+	rapid.Check(t, func(t *rapid.T) { // Decode must not panic on arbitrary input
 		value := []byte(protobufMagic + string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes")))
 		_, _ = Decode(Pods, value, 1)
 		cut := rapid.IntRange(0, len(pod)).Draw(t, "cut")
@@ -137,7 +137,7 @@ func TestCodecSharesWhatItDecodedOnce(t *testing.T) {
 	require.NoError(t, err)
 	first, err := codec.Decode(Leases, value, 5)
 	require.NoError(t, err)
-	second, err := codec.Decode(Leases, append([]byte(nil), value...), 5) // another member's copy
+	second, err := codec.Decode(Leases, append([]byte(nil), value...), 5) // an equal value from another etcd member
 	require.NoError(t, err)
 	assert.Same(t, first, second)
 	assert.Equal(t, "5", first.GetResourceVersion())
@@ -147,7 +147,8 @@ func TestCodecSharesWhatItDecodedOnce(t *testing.T) {
 	assert.Equal(t, "5", first.GetResourceVersion())
 }
 
-// Two halves of a cluster, or a cluster and its restored snapshot, may give one revision to different writes.
+// The two sides of a split cluster, or a cluster and its restored snapshot, can assign the same revision to different
+// writes.
 func TestCodecNeverMixesWritesOfOneRevision(t *testing.T) {
 	leases := make([][]byte, 8)
 	for i := range leases {
@@ -168,7 +169,7 @@ func TestCodecNeverMixesWritesOfOneRevision(t *testing.T) {
 	})
 }
 
-// API servers read JSON as well, which people write with etcdctl: into the types of the kind, with its defaults.
+// API servers also read JSON, which users write with etcdctl. It is decoded into the kind's Go type and defaulted.
 func TestKnownKindsAreReadFromJSON(t *testing.T) {
 	obj, err := Decode(Deployments, []byte(`{"metadata": {"name": "web"}}`), 12)
 	require.NoError(t, err)
@@ -191,7 +192,7 @@ func TestUnknownKindsAreStoredAsJSON(t *testing.T) {
 	assert.Equal(t, "x", back.GetName())
 }
 
-// What an object has in common with the state before is taken from there: it is the same as if all were decoded anew.
+// Reusing unchanged fields from the previous version must give the same result as a full decode.
 func TestCodecMakesOfKnownPartsWhatDecodeMakesOfThem(t *testing.T) {
 	codec, revision := NewCodec(), int64(0)
 	for _, r := range Resources() {
@@ -227,7 +228,7 @@ func TestSameLabels(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(10, func() { SameLabels(a, b) }))
 }
 
-// Somebody puts protobuf straight into etcd. Controllers rely on defaults and validation, and would panic without them.
+// A user writes protobuf directly to etcd. Controllers rely on defaulting and validation and would panic without them.
 func TestAValueFromOutsideIsValidatedAndReadWithItsDefaults(t *testing.T) {
 	const key = "/registry/controllers/default/web"
 	codec := NewCodec()

@@ -1,15 +1,16 @@
-// Package api is what all parts of a cluster know of the Kubernetes API: the resources and their objects, how they are
-// stored, defaulted, checked and patched, how to ask for them, and how releases differ.
+// Package api defines the Kubernetes API as all simulated components see it: the resources and their objects, how
+// objects are stored, defaulted, validated and patched, how clients send requests, and how releases differ.
 //
-// It leaves out everything that acts: the server is in sim/controlplane/apiserver. Objects are those of k8s.io/api;
-// kinds that no part of the cluster acts on are only stored. Each kind is stored in one version, and a View shows it in
-// another one.
+// It contains no running components: the server is in sim/controlplane/apiserver. Objects use the types of k8s.io/api;
+// kinds that no simulated component acts on are only stored. Each kind has one storage version, and a View presents it
+// in another version.
 //
-// What always holds: an object that came from here is shared and is not changed; the same bytes decode to equal
-// objects; stored bytes do not hold the resourceVersion; nothing here keeps state between calls except a Codec, which
-// only remembers.
+// Invariants: objects returned by this package are shared and must not be modified; equal bytes decode to equal
+// objects; stored bytes do not include the resourceVersion; and nothing keeps state between calls except a Codec, which
+// is only a cache.
 //
-// It is driven by plain calls; only the typed requests of client.go wait, in the process that they are given.
+// All functions return immediately, except for the typed requests in client.go, which block the simulated process
+// passed to them.
 //
-// Start reading at Resource and registry.go, then Request and Client, then strategy.go for what a write goes through.
+// Start reading at Resource and registry.go, then Request and Client, then strategy.go for the steps of a write.
 package api

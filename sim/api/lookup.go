@@ -16,10 +16,10 @@ import (
 	"ksim/sim"
 )
 
-// Resources returns every resource, in the order of the API's groups.
+// Resources returns all built-in resources, ordered by API group.
 func Resources() []*Resource { return resources[:] }
 
-// ResourceByGVK returns the resource of that kind, nil if the API does not serve it.
+// ResourceByGVK returns the resource with the given group, version and kind, or nil if the API does not serve it.
 func ResourceByGVK(gvk schema.GroupVersionKind) *Resource {
 	for _, r := range resources {
 		if r.GVK == gvk {
@@ -29,7 +29,7 @@ func ResourceByGVK(gvk schema.GroupVersionKind) *Resource {
 	return nil
 }
 
-// ResourceByKind returns the resource of that kind, whatever its group; nil if there is none.
+// ResourceByKind returns the resource with the given kind in any API group, or nil if there is none.
 func ResourceByKind(kind string) *Resource {
 	for _, r := range resources {
 		if r.GVK.Kind == kind {
@@ -39,8 +39,9 @@ func ResourceByKind(kind string) *Resource {
 	return nil
 }
 
-// ResourceFor finds a resource as kubectl does for what a user typed: plural, singular or short name in any case, alone
-// or with its group (deployments.apps) or version and group (deployments.v1.apps). nil: the server has no such type.
+// ResourceFor resolves a user-supplied resource name as kubectl does. It accepts the plural, singular or short name,
+// case-insensitively, optionally qualified by group (deployments.apps) or by version and group (deployments.v1.apps).
+// It returns nil if there is no such resource.
 func ResourceFor(name string) *Resource {
 	name = strings.ToLower(name)
 	if r := resourceNamed(name, func(*Resource) bool { return true }); r != nil {
@@ -58,11 +59,12 @@ func ResourceFor(name string) *Resource {
 	}); r != nil {
 		return r
 	}
-	// The beginning of a group will do: deployments.app (client-go restmapper/shortcut.go).
+	// A prefix of the group also matches, as in deployments.app (client-go restmapper/shortcut.go).
 	return resourceNamed(plain, func(r *Resource) bool { return strings.HasPrefix(r.GVK.Group, group) })
 }
 
-// resourceNamed tries short names only for what nothing is called in full (client-go restmapper/shortcut.go).
+// resourceNamed returns the first resource that has the given name and passes the filter. Plural and singular names
+// take precedence over short names (client-go restmapper/shortcut.go).
 func resourceNamed(name string, fits func(*Resource) bool) *Resource {
 	for _, r := range mapped {
 		if (r.Plural == name || r.Singular == name) && fits(r) {
@@ -77,7 +79,7 @@ func resourceNamed(name string, fits func(*Resource) bool) *Resource {
 	return nil
 }
 
-// ResourcesIn returns the resources of a category, as `all`.
+// ResourcesIn returns the resources in a category such as "all".
 func ResourcesIn(category string) []*Resource {
 	var in []*Resource
 	for _, r := range resources {
@@ -88,8 +90,8 @@ func ResourcesIn(category string) []*Resource {
 	return in
 }
 
-// ResourceOf returns the resource that an object belongs to, by its Go type or, for others, by what its TypeMeta says;
-// nil if the API does not serve it.
+// ResourceOf returns the resource of obj, determined by its Go type or, failing that, by its TypeMeta. It returns nil
+// if the API does not serve the kind.
 func ResourceOf(obj Object) *Resource {
 	if r := resourceOfGoType(obj); r != nil {
 		return r
@@ -97,7 +99,8 @@ func ResourceOf(obj Object) *Resource {
 	return ResourceByGVK(obj.GetObjectKind().GroupVersionKind())
 }
 
-// resourceOfGoType looks only at the type: obj may be a nil pointer. The first switch has what is asked for most.
+// resourceOfGoType returns the resource for obj's Go type, or nil. obj may be a nil pointer. The switch is a fast path
+// for the most common types.
 func resourceOfGoType(obj Object) *Resource {
 	switch obj.(type) {
 	case *corev1.Pod:
@@ -115,7 +118,7 @@ func resourceOfGoType(obj Object) *Resource {
 	case *discoveryv1.EndpointSlice:
 		return EndpointSlices
 	case *unstructured.Unstructured:
-		return nil // of any resource
+		return nil // an unstructured object can belong to any resource
 	}
 	for _, r := range mapped {
 		if reflect.TypeOf(r.zero) == reflect.TypeOf(obj) {
@@ -125,7 +128,7 @@ func resourceOfGoType(obj Object) *Resource {
 	return nil
 }
 
-// EventName names an object as the trace does: node/worker-1, pod/default/web-1.
+// EventName returns the name of obj in trace events, such as node/worker-1 or pod/default/web-1.
 func EventName(obj Object) string {
 	singular := "object"
 	if r := ResourceOf(obj); r != nil {
@@ -134,8 +137,8 @@ func EventName(obj Object) string {
 	return nameOf(singular, obj.GetNamespace(), obj.GetName())
 }
 
-// ResourceEventName names an object of a resource as EventName does. The namespace of a cluster-wide resource is left
-// out.
+// ResourceEventName is like EventName, but takes a resource, namespace and name. The namespace is ignored for
+// cluster-scoped resources.
 func ResourceEventName(r *Resource, namespace, name string) string {
 	if !r.Namespaced {
 		namespace = ""
@@ -150,7 +153,7 @@ func nameOf(singular, namespace, name string) string {
 	return singular + "/" + namespace + "/" + name
 }
 
-// Revision returns the object's resourceVersion as the etcd revision that it is, 0 if it has none.
+// Revision returns obj's resourceVersion as an etcd revision, or 0 if it has none.
 func Revision(obj Object) int64 {
 	revision, err := strconv.ParseInt(obj.GetResourceVersion(), 10, 64)
 	if err != nil {
@@ -159,16 +162,16 @@ func Revision(obj Object) int64 {
 	return revision
 }
 
-// CauseOf returns the event of the write that made this version of an object, 0 if there was none.
+// CauseOf returns the trace event of the write that produced this version of obj, or 0 if there is none.
 func CauseOf(k *sim.Kernel, obj Object) sim.EventID { return k.Trace().WriteOf(Revision(obj)) }
 
-// Key is the namespace and name of an object, as work queues and indexes have it.
+// Key identifies an object by namespace and name in work queues and indexes.
 type Key struct{ Namespace, Name string }
 
 // KeyOf returns the key of an object.
 func KeyOf(obj Object) Key { return Key{obj.GetNamespace(), obj.GetName()} }
 
-// String writes the key as client-go does: default/web-1, or worker-1 for an object without a namespace.
+// String formats the key as client-go does: default/web-1, or worker-1 for a cluster-scoped object.
 func (k Key) String() string {
 	if k.Namespace == "" {
 		return k.Name
@@ -176,8 +179,8 @@ func (k Key) String() string {
 	return k.Namespace + "/" + k.Name
 }
 
-// Tolerating returns the first of the tolerations that tolerates the taint, nil if none does (k8s.io/api/core/v1
-// toleration.go, without the comparisons of v1.35 that are off by default).
+// FindToleration returns the first toleration that tolerates the taint, or nil. It follows k8s.io/api/core/v1
+// toleration.go, without the comparison operators added in v1.35, which are off by default.
 func Tolerating(tolerations []corev1.Toleration, taint *corev1.Taint) *corev1.Toleration {
 	for i := range tolerations {
 		t := &tolerations[i]
@@ -196,9 +199,10 @@ func Tolerating(tolerations []corev1.Toleration, taint *corev1.Taint) *corev1.To
 	return nil
 }
 
-// HasLabels reports whether labels have all that are wanted. One that is missing is not one with an empty value.
+// HasLabels reports whether labels contains every key and value in wanted. A missing label does not match an empty
+// value.
 func HasLabels(labels, wanted map[string]string) bool {
-	for key, value := range wanted { // any order: all must match
+	for key, value := range wanted { // any order: every label must match
 		if have, ok := labels[key]; !ok || have != value {
 			return false
 		}
@@ -206,8 +210,8 @@ func HasLabels(labels, wanted map[string]string) bool {
 	return true
 }
 
-// MatchesNode reports whether a pod may run on a node by its nodeSelector and its required node affinity
-// (component-helpers scheduling/corev1/nodeaffinity, v0.36).
+// MatchesNode reports whether a node satisfies a pod's nodeSelector and required node affinity (component-helpers
+// scheduling/corev1/nodeaffinity, v0.36).
 func MatchesNode(spec *corev1.PodSpec, node *corev1.Node) bool {
 	if !HasLabels(node.Labels, spec.NodeSelector) {
 		return false

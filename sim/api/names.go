@@ -20,18 +20,18 @@ import (
 	"ksim/sim"
 )
 
-// alphanums is what generated names are made of: no vowels and no 0, 1, 3, so that no word forms
+// alphanums is the alphabet of generated names. It omits vowels and the digits 0, 1 and 3 to avoid forming words
 // (apimachinery pkg/util/rand/rand.go).
 const alphanums = "bcdfghjklmnpqrstvwxz2456789"
 
-// A generated name is at most 63 long and ends with 5 drawn characters (apiserver pkg/storage/names/generate.go).
+// A generated name has at most 63 characters, of which the last 5 are random (apiserver pkg/storage/names/generate.go).
 const (
 	maxNameLength     = 63
 	randomLength      = 5
 	maxGenerateLength = maxNameLength - randomLength
 )
 
-// GenerateName returns base, cut to 58 characters, and 5 characters drawn from s.
+// GenerateName returns base, truncated to 58 characters, followed by 5 random characters from s.
 func GenerateName(base string, s *sim.Stream) string {
 	if len(base) > maxGenerateLength {
 		base = base[:maxGenerateLength]
@@ -39,7 +39,7 @@ func GenerateName(base string, s *sim.Stream) string {
 	return base + RandomString(randomLength, s)
 }
 
-// RandomString draws n characters as generated names have them.
+// RandomString returns n random characters from the alphabet of generated names.
 func RandomString(n int, s *sim.Stream) string {
 	b := make([]byte, n)
 	for i := range b {
@@ -48,7 +48,7 @@ func RandomString(n int, s *sim.Stream) string {
 	return string(b)
 }
 
-// SafeEncodeString writes a decimal number, or any string, in the characters of generated names.
+// SafeEncodeString maps each byte of text, typically a decimal number, to the alphabet of generated names.
 func SafeEncodeString(text string) string {
 	b := []byte(text)
 	for i := range b {
@@ -57,17 +57,17 @@ func SafeEncodeString(text string) string {
 	return string(b)
 }
 
-// NewUID draws a random (version 4) UUID.
+// NewUID returns a random (version 4) UUID as an object UID.
 func NewUID(s *sim.Stream) types.UID { return types.UID(NewUUID(s)) }
 
-// NewUUID draws a random (version 4) UUID as text.
+// NewUUID returns a random (version 4) UUID as a string.
 func NewUUID(s *sim.Stream) string {
 	const digits = "0123456789abcdef"
 	var raw [16]byte
 	binary.BigEndian.PutUint64(raw[:8], s.Uint64())
 	binary.BigEndian.PutUint64(raw[8:], s.Uint64())
-	raw[6] = raw[6]&0x0f | 0x40 // version 4
-	raw[8] = raw[8]&0x3f | 0x80 // variant of RFC 4122
+	raw[6] = raw[6]&0x0f | 0x40 // UUID version 4
+	raw[8] = raw[8]&0x3f | 0x80 // RFC 4122 UUID variant
 	text := make([]byte, 0, 36)
 	for i, b := range raw {
 		if i == 4 || i == 6 || i == 8 || i == 10 {
@@ -78,22 +78,23 @@ func NewUUID(s *sim.Stream) string {
 	return string(text)
 }
 
-// ComputeHash returns the hash of a pod template that names a Deployment's ReplicaSets (pod-template-hash) and a
-// DaemonSet's revisions (pkg/controller/controller_utils.go, v1.36): FNV-32a of the template printed with all its
-// fields. It is slow (tens of microseconds); controllers call it when they make something, not at every sync.
+// ComputeHash returns the pod template hash used to name a Deployment's ReplicaSets (pod-template-hash) and a
+// DaemonSet's revisions (pkg/controller/controller_utils.go, v1.36). It is the FNV-32a hash of a full dump of the
+// template. It is slow (tens of microseconds), so controllers call it only when they create an object, not on every
+// sync.
 func ComputeHash(template *corev1.PodTemplateSpec, collisionCount *int32) string {
 	hasher := fnv.New32a()
-	_, _ = hasher.Write([]byte(printed(*template))) // cannot fail: a hash
+	_, _ = hasher.Write([]byte(printed(*template))) // cannot fail: writing to a hash never returns an error
 	if collisionCount != nil {
 		var count [8]byte
 		binary.LittleEndian.PutUint32(count[:], uint32(*collisionCount))
-		_, _ = hasher.Write(count[:]) // cannot fail: a hash
+		_, _ = hasher.Write(count[:]) // cannot fail: writing to a hash never returns an error
 	}
 	return SafeEncodeString(strconv.FormatUint(uint64(hasher.Sum32()), 10))
 }
 
-// printed is an object as the hash sees it. The text has every field that the type has, so each release that adds one
-// hashes differently; what v1.37 added is taken out while it is empty, and the hashes are those of v1.36.
+// dumpForHash returns the text of an object that is hashed. The text lists every field of the type, so a release that
+// adds a field changes the hash. Fields added in v1.37 are removed when empty, so that hashes match those of v1.36.
 func printed(object any) string { return since137.Replace(dump.ForHash(object)) }
 
 var since137 = strings.NewReplacer(
@@ -105,9 +106,9 @@ var since137 = strings.NewReplacer(
 	" User:(*int64)<nil>", "",
 )
 
-// RevisionData returns what a ControllerRevision of a StatefulSet or DaemonSet holds: a patch that puts its template
-// back (pkg/controller/statefulset/stateful_set_utils.go getPatch, v1.36). It marshals JSON: call it for a new
-// generation, not at every sync.
+// RevisionData returns the data of a StatefulSet's or DaemonSet's ControllerRevision: a patch that restores the pod
+// template (pkg/controller/statefulset/stateful_set_utils.go getPatch, v1.36). It marshals JSON, so call it once per
+// generation, not on every sync.
 func RevisionData(template *corev1.PodTemplateSpec) ([]byte, error) {
 	raw, err := json.Marshal(template)
 	if err != nil {
@@ -124,26 +125,27 @@ func RevisionData(template *corev1.PodTemplateSpec) ([]byte, error) {
 // RevisionHash returns the hash that names a ControllerRevision (pkg/controller/history/controller_history.go, v1.36).
 func RevisionHash(data []byte, collisionCount *int32) string {
 	hasher := fnv.New32()
-	_, _ = hasher.Write(data) // cannot fail: a hash
+	_, _ = hasher.Write(data) // cannot fail: writing to a hash never returns an error
 	if collisionCount != nil {
-		_, _ = hasher.Write([]byte(strconv.FormatInt(int64(*collisionCount), 10))) // cannot fail: a hash
+		_, _ = hasher.Write([]byte(strconv.FormatInt(int64(*collisionCount), 10))) // cannot fail: writing to a hash never returns an error
 	}
 	return SafeEncodeString(strconv.FormatUint(uint64(hasher.Sum32()), 10))
 }
 
-// DefaultClassAnnotation marks the StorageClass of claims that name none (pkg/volume/util
+// DefaultClassAnnotation marks the default StorageClass, used for claims that do not specify one (pkg/volume/util
 // IsDefaultStorageClassAnnotation).
 const DefaultClassAnnotation = "storageclass.kubernetes.io/is-default-class"
 
-// ClaimProtection and VolumeProtection are the finalizers of claims and of volumes that are in use (pkg/volume/util
-// PVCProtectionFinalizer, PVProtectionFinalizer, v1.36).
+// ClaimProtection and VolumeProtection are the finalizers that block the deletion of in-use PVCs and PVs
+// (pkg/volume/util PVCProtectionFinalizer, PVProtectionFinalizer, v1.36).
 const (
 	ClaimProtection  = "kubernetes.io/pvc-protection"
 	VolumeProtection = "kubernetes.io/pv-protection"
 )
 
-// ClaimName returns the name of the claim that a volume of a pod uses, or nothing. generated: the volume has a claim of
-// its own, which the ephemeral volume controller makes (component-helpers storage/ephemeral/ephemeral.go, v0.36).
+// ClaimName returns the name of the PVC behind a pod's volume, or "" if there is none. generated is true for an
+// ephemeral volume, whose PVC is created by the ephemeral volume controller (component-helpers
+// storage/ephemeral/ephemeral.go, v0.36).
 func ClaimName(pod *corev1.Pod, volume *corev1.Volume) (name string, generated bool) {
 	switch {
 	case volume.PersistentVolumeClaim != nil:
@@ -154,8 +156,8 @@ func ClaimName(pod *corev1.Pod, volume *corev1.Volume) (name string, generated b
 	return "", false
 }
 
-// OwnsClaim returns an error unless a claim belongs to the pod, as that of a volume with a template must
-// (VolumeIsForPod in the same file).
+// CheckClaimOwner returns an error unless the pod controls the claim, as required for an ephemeral volume
+// (VolumeIsForPod in component-helpers storage/ephemeral/ephemeral.go).
 func OwnsClaim(pod *corev1.Pod, claim *corev1.PersistentVolumeClaim) error {
 	if metav1.IsControlledBy(claim, pod) {
 		return nil
@@ -164,7 +166,7 @@ func OwnsClaim(pod *corev1.Pod, claim *corev1.PersistentVolumeClaim) error {
 		pod.Namespace, pod.Name)
 }
 
-// UsesClaim reports whether a volume of a pod is that claim of its namespace, or any when claim is empty.
+// UsesClaim reports whether the pod has a volume backed by the named PVC, or by any PVC if claim is "".
 func UsesClaim(pod *corev1.Pod, claim string) bool {
 	for i := range pod.Spec.Volumes {
 		if name, _ := ClaimName(pod, &pod.Spec.Volumes[i]); name != "" && (claim == "" || name == claim) {
@@ -174,15 +176,16 @@ func UsesClaim(pod *corev1.Pod, claim string) bool {
 	return false
 }
 
-// Attachable reports whether a volume is attached to a node before it is mounted: a disk is, a directory is not.
+// Attachable reports whether a volume must be attached to a node before it is mounted. Disks must be; host directories
+// and network file systems need not.
 func Attachable(volume *corev1.PersistentVolume) bool {
 	s := &volume.Spec.PersistentVolumeSource
 	return s.HostPath == nil && s.Local == nil && s.NFS == nil && s.CephFS == nil && s.Glusterfs == nil &&
 		s.AzureFile == nil && s.Quobyte == nil
 }
 
-// AttachmentName returns the name of the VolumeAttachment by which a volume is at a node (pkg/volume/csi/
-// csi_attacher.go getAttachmentName, v1.36).
+// AttachmentName returns the name of the VolumeAttachment that attaches a volume to a node
+// (pkg/volume/csi/csi_attacher.go getAttachmentName, v1.36).
 func AttachmentName(volume *corev1.PersistentVolume, node string) string {
 	driver, handle := "", volume.Name
 	if volume.Spec.CSI != nil {
@@ -196,10 +199,10 @@ func sum256(text string) []byte {
 	return sum[:]
 }
 
-// NoProvisioner is the provisioner of classes whose volumes are made by hand.
+// NoProvisioner is the provisioner of StorageClasses whose volumes are created manually.
 const NoProvisioner = "kubernetes.io/no-provisioner"
 
-// ClassNameOf returns the StorageClass that a claim names, "" for none.
+// ClassNameOf returns the name of a claim's StorageClass, or "" if it has none.
 func ClassNameOf(claim *corev1.PersistentVolumeClaim) string {
 	if class, old := claim.Annotations[corev1.BetaStorageClassAnnotation]; old || claim.Spec.StorageClassName == nil {
 		return class
@@ -207,8 +210,8 @@ func ClassNameOf(claim *corev1.PersistentVolumeClaim) string {
 	return *claim.Spec.StorageClassName
 }
 
-// HasClass reports whether a claim says which StorageClass it wants, even if that is none. The annotation from before
-// v1.6 still counts, and comes before the field (component-helpers storage/volume/helpers.go, v0.36).
+// HasClass reports whether a claim specifies a StorageClass, even an empty one. The beta annotation from before v1.6 is
+// still honored and takes precedence over the field (component-helpers storage/volume/helpers.go, v0.36).
 func HasClass(claim *corev1.PersistentVolumeClaim) bool {
 	_, old := claim.Annotations[corev1.BetaStorageClassAnnotation]
 	return old || claim.Spec.StorageClassName != nil
@@ -222,20 +225,20 @@ func ClassOfVolume(v *corev1.PersistentVolume) string {
 	return v.Spec.StorageClassName
 }
 
-// IsDefaultClass reports whether a StorageClass is marked as the default, by the present annotation or the old one.
+// IsDefaultClass reports whether a StorageClass is marked as the default by either the current or the beta annotation.
 func IsDefaultClass(class Object) bool {
 	marks := class.GetAnnotations()
 	return marks[DefaultClassAnnotation] == "true" || marks["storageclass.beta.kubernetes.io/is-default-class"] == "true"
 }
 
-// ClaimReference is what a volume says of the claim that it is for.
+// ClaimReference returns the spec.claimRef that binds a PersistentVolume to the claim.
 func ClaimReference(claim *corev1.PersistentVolumeClaim) *corev1.ObjectReference {
 	return &corev1.ObjectReference{Kind: "PersistentVolumeClaim", APIVersion: "v1", Namespace: claim.Namespace,
 		Name: claim.Name, UID: claim.UID, ResourceVersion: claim.ResourceVersion}
 }
 
-// FindVolume returns the smallest free volume that a claim can have, or the one that is reserved for it; nil: none
-// (pkg/volume FindMatchingVolume, v1.36). usable, if not nil, rules free ones out.
+// FindVolume returns the volume reserved for the claim, or else the smallest unbound volume that satisfies it, or nil
+// (pkg/volume FindMatchingVolume, v1.36). If usable is not nil, it filters the unbound volumes.
 func FindVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.PersistentVolume,
 	usable func(*corev1.PersistentVolume) bool) *corev1.PersistentVolume {
 	var best *corev1.PersistentVolume

@@ -41,7 +41,7 @@ spec:
     ports: [{containerPort: 5432, name: pg}]
     resources: {requests: {cpu: 500m, memory: 512Mi}}`
 
-// storedTemplate is a template as a controller sees it: defaulted and read back from the store.
+// storedTemplate returns a pod template as a controller sees it: defaulted, encoded and decoded again.
 func storedTemplate(t *testing.T, text string) *corev1.PodTemplateSpec {
 	d := &appsv1.Deployment{}
 	require.NoError(t, yaml.UnmarshalStrict([]byte(text), &d.Spec.Template))
@@ -53,7 +53,7 @@ func storedTemplate(t *testing.T, text string) *corev1.PodTemplateSpec {
 	return &stored.(*appsv1.Deployment).Spec.Template
 }
 
-// The hashes are those that kube-controller-manager v1.36.0 gave these templates.
+// The expected hashes were produced by kube-controller-manager v1.36.0 for these templates.
 func TestHashesAreThoseOfARealCluster(t *testing.T) {
 	assert.Equal(t, "5cbc979cf6", ComputeHash(storedTemplate(t, webTemplate), nil))
 	assert.Equal(t, "67b8679cbb", ComputeHash(storedTemplate(t, cartTemplate), nil))

@@ -22,7 +22,7 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// parts returns the fields Spec and Status of an object: the zero Value for one that its type has not.
+// specAndStatus returns the Spec and Status fields of obj. It returns the zero Value for a field that the type lacks.
 func parts(obj Object) (spec, status reflect.Value) {
 	r := resourceOfGoType(obj)
 	if r == nil {
@@ -37,8 +37,8 @@ func parts(obj Object) (spec, status reflect.Value) {
 	return spec, status
 }
 
-// PrepareForCreate is what the resource's strategy does before a create (pkg/registry/*/strategy.go, v1.36): the status
-// is cleared, generation is 1 where it is counted. The object has its name and UID already.
+// PrepareForCreate applies the resource's create strategy (pkg/registry/*/strategy.go, v1.36): it clears the status and
+// sets the generation to 1 for kinds that track it. obj must already have its name and UID.
 func PrepareForCreate(obj Object) {
 	if _, status := parts(obj); status.IsValid() && resourceOfGoType(obj) != Nodes {
 		status.SetZero()
@@ -75,7 +75,7 @@ func PrepareForCreate(obj Object) {
 	}
 }
 
-// countsGenerations reports whether a change of the object's specification is a new generation.
+// tracksGeneration reports whether a spec change increments the generation of objects of this kind.
 func countsGenerations(obj Object) bool {
 	switch o := obj.(type) {
 	case *corev1.Pod, *appsv1.Deployment, *appsv1.ReplicaSet, *appsv1.StatefulSet, *appsv1.DaemonSet, *batchv1.Job,
@@ -90,7 +90,8 @@ func countsGenerations(obj Object) bool {
 	return false
 }
 
-// preparePod: pkg/registry/core/pod/strategy.go.
+// preparePod initializes a new pod's status and merges its label keys into its selectors
+// (pkg/registry/core/pod/strategy.go).
 func preparePod(p *corev1.Pod) {
 	p.Status = corev1.PodStatus{Phase: corev1.PodPending, QOSClass: QOSOf(p)}
 	if len(p.Spec.SchedulingGates) > 0 {
@@ -139,7 +140,7 @@ func addLabelKeys(s *metav1.LabelSelector, keys []string, op metav1.LabelSelecto
 	}
 }
 
-// generateSelector gives a Job's pods labels that are theirs alone, and selects those
+// generateSelector adds unique labels to a Job's pod template and a selector that matches them
 // (pkg/registry/batch/job/strategy.go).
 func generateSelector(j *batchv1.Job) {
 	if j.Spec.ManualSelector != nil && *j.Spec.ManualSelector {
@@ -167,11 +168,12 @@ func generateSelector(j *batchv1.Job) {
 	}
 }
 
-// prefixedJobLabels is the minor release from which the generated labels of a Job also have batch.kubernetes.io/ before
-// their names, and its selector uses that form (pkg/registry/batch/job/strategy.go, v1.27).
+// prefixedJobLabelsMinor is the first minor release in which a Job also gets generated labels with the
+// batch.kubernetes.io/ prefix and uses them in its selector (pkg/registry/batch/job/strategy.go, v1.27).
 const prefixedJobLabels = 27
 
-// withoutPrefixedLabels turns what generateSelector has added into what the releases before add.
+// useLegacyJobLabels rewrites the labels and selector added by generateSelector to the unprefixed form used before
+// v1.27.
 func withoutPrefixedLabels(j *batchv1.Job) {
 	if j.Spec.ManualSelector != nil && *j.Spec.ManualSelector {
 		return
@@ -184,7 +186,8 @@ func withoutPrefixedLabels(j *batchv1.Job) {
 	}
 }
 
-// templateGeneration counts the templates of a DaemonSet, in an annotation (pkg/apis/apps/v1/conversion.go).
+// templateGeneration returns a DaemonSet's template generation, which is stored in an annotation
+// (pkg/apis/apps/v1/conversion.go).
 func templateGeneration(d *appsv1.DaemonSet) int64 {
 	n, err := strconv.ParseInt(d.Annotations[appsv1.DeprecatedTemplateGeneration], 10, 64)
 	if err != nil {
@@ -199,21 +202,21 @@ func setTemplateGeneration(d *appsv1.DaemonSet, n int64) {
 		return
 	}
 	annotations := make(map[string]string, len(d.Annotations)+1)
-	for k, v := range d.Annotations { // any order: into a map
+	for k, v := range d.Annotations { // any order: entries are copied into another map
 		annotations[k] = v
 	}
 	annotations[appsv1.DeprecatedTemplateGeneration] = text
 	d.Annotations = annotations
 }
 
-// PrepareForUpdate is what the resource's strategy does before an update of obj, which replaces old, or of a
-// subresource of it (pkg/registry/*/strategy.go, v1.36): status and specification leave each other alone, a changed
-// specification is a new generation. obj has old's generation already.
+// PrepareForUpdate applies the resource's update strategy to obj, which replaces old (pkg/registry/*/strategy.go,
+// v1.36). A status update cannot change the spec, other updates cannot change the status, and a spec change increments
+// the generation. obj must already have old's generation.
 func PrepareForUpdate(obj, old Object, subresource string) {
 	spec, status := parts(obj)
 	wasSpec, wasStatus := parts(old)
 	switch {
-	case subresource == "approval": // of a CertificateSigningRequest, whose conditions it changes
+	case subresource == "approval": // approving a CertificateSigningRequest changes its status conditions
 		return
 	case subresource == "status":
 		if spec.IsValid() {
@@ -226,7 +229,7 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 	}
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		if was := old.(*corev1.Pod); subresource == "ephemeralcontainers" { // it changes nothing else
+		if was := old.(*corev1.Pod); subresource == "ephemeralcontainers" { // this subresource can change only the ephemeral containers
 			list := o.Spec.EphemeralContainers
 			o.Spec = was.Spec
 			o.Labels = was.Labels
@@ -276,14 +279,15 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 	}
 }
 
-// bump counts a new generation when a specification has changed, of what counts them: pods of old releases do not.
+// bumpGeneration increments obj's generation if its spec has changed. Objects with generation 0, such as pods in older
+// releases, do not track it.
 func bump(obj Object, spec, was any) {
 	if obj.GetGeneration() > 0 && !equality.Semantic.DeepEqual(spec, was) {
 		obj.SetGeneration(obj.GetGeneration() + 1)
 	}
 }
 
-// prepareStatusUpdate keeps what an update of the status leaves alone besides the specification.
+// prepareStatusUpdate restores the kind-specific fields that a status update must not change.
 func prepareStatusUpdate(obj, old Object) {
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -301,14 +305,14 @@ func prepareStatusUpdate(obj, old Object) {
 	}
 }
 
-// noteStored notes in which version a definition's objects may be stored.
+// recordStoredVersion adds a CRD's current storage version to its status.storedVersions.
 func noteStored(o *unstructured.Unstructured) {
 	d, _, err := crd.Read(o)
 	if err != nil {
-		return // validation says so
+		return // validation reports the malformed CRD later
 	}
 	if stored := d.Stored(); stored != "" && !slices.Contains(d.Status.StoredVersions, stored) {
 		versions := append(d.Status.StoredVersions, stored)
-		_ = unstructured.SetNestedStringSlice(o.Object, versions, "status", "storedVersions") // cannot fail: it was read
+		_ = unstructured.SetNestedStringSlice(o.Object, versions, "status", "storedVersions") // cannot fail: crd.Read has just parsed the status
 	}
 }

@@ -6,7 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// canonicalize is the last step of a write: a Namespace's label carries its name, generated or not.
+// canonicalize is the last step before a write. It sets a Namespace's kubernetes.io/metadata.name label to its final,
+// possibly generated, name.
 func canonicalize(obj Object) {
 	ns, ok := obj.(*corev1.Namespace)
 	if ok && ns.Labels[corev1.LabelMetadataName] != ns.Name {
@@ -17,7 +18,7 @@ func canonicalize(obj Object) {
 	}
 }
 
-// normalizeClusterIPs makes clusterIP and clusterIPs say the same (pkg/registry/core/service/storage, v1.36).
+// normalizeClusterIPs fills in clusterIP from clusterIPs or vice versa (pkg/registry/core/service/storage, v1.36).
 func normalizeClusterIPs(s *corev1.Service) {
 	switch {
 	case s.Spec.ClusterIP != "" && len(s.Spec.ClusterIPs) == 0:
@@ -27,7 +28,7 @@ func normalizeClusterIPs(s *corev1.Service) {
 	}
 }
 
-// setIPFamilies chooses the address families of a cluster that has IPv4 alone (alloc.go initIPFamilyFields).
+// setIPFamilies defaults a Service's IP families for an IPv4-only cluster (alloc.go initIPFamilyFields).
 func setIPFamilies(s *corev1.Service) {
 	if s.Spec.Type == corev1.ServiceTypeExternalName {
 		return
@@ -52,19 +53,19 @@ func setIPFamilies(s *corev1.Service) {
 	}
 }
 
-// needsClusterIP reports whether a Service of this type gets an address of its own.
+// needsClusterIP reports whether the Service is allocated a cluster IP.
 func needsClusterIP(s *corev1.Service) bool {
 	return s.Spec.ClusterIP != corev1.ClusterIPNone && s.Spec.Type != corev1.ServiceTypeExternalName
 }
 
-// needsNodePort reports whether the ports of a Service of this type are open on every node.
+// needsNodePort reports whether the Service is allocated node ports.
 func needsNodePort(s *corev1.Service) bool {
 	return s.Spec.Type == corev1.ServiceTypeNodePort || s.Spec.Type == corev1.ServiceTypeLoadBalancer &&
 		(s.Spec.AllocateLoadBalancerNodePorts == nil || *s.Spec.AllocateLoadBalancerNodePorts)
 }
 
-// prepareServiceUpdate keeps what the server allocated and drops what the new type has no use for
-// (pkg/registry/core/service/strategy.go and storage/storage.go patchAllocatedValues).
+// prepareServiceUpdate preserves a Service's allocated IPs and ports and drops the fields that its new type does not
+// use (pkg/registry/core/service/strategy.go and storage/storage.go patchAllocatedValues).
 func prepareServiceUpdate(s, was *corev1.Service) {
 	if needsClusterIP(was) && needsClusterIP(s) && s.Spec.ClusterIP == "" && len(s.Spec.ClusterIPs) == 0 {
 		s.Spec.ClusterIP, s.Spec.ClusterIPs = was.Spec.ClusterIP, slices.Clone(was.Spec.ClusterIPs)
@@ -103,7 +104,7 @@ func prepareServiceUpdate(s, was *corev1.Service) {
 	}
 }
 
-// keepNodePorts gives ports that name no node port the one that they had.
+// keepNodePorts copies the previous node port to each Service port that does not specify one.
 func keepNodePorts(s, was *corev1.Service) {
 	for i := range s.Spec.Ports {
 		port := &s.Spec.Ports[i]
@@ -128,8 +129,8 @@ func sameNodePorts(s, was *corev1.Service) bool {
 	return slices.Equal(ports(s), ports(was))
 }
 
-// QOSOf computes a pod's quality of service (pkg/apis/core/helper/qos/qos.go, v1.36): Guaranteed when every container
-// limits cpu and memory and requests as much, BestEffort when none says anything of them.
+// QOSOf returns a pod's QoS class (pkg/apis/core/helper/qos/qos.go, v1.36): Guaranteed if every container has CPU and
+// memory limits equal to its requests, BestEffort if no container sets any, and Burstable otherwise.
 func QOSOf(p *corev1.Pod) corev1.PodQOSClass {
 	guaranteed, some := true, false
 	containers := slices.Concat(p.Spec.Containers, p.Spec.InitContainers)

@@ -23,8 +23,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// The resources of the core group. Short names, categories and subresources: pkg/registry/*/storage.go, v1.36; keys:
-// pkg/kubeapiserver/default_storage_factory_builder.go.
+// Resources of the core API group. Short names, categories and subresources come from pkg/registry/*/storage.go, v1.36,
+// and etcd key prefixes from pkg/kubeapiserver/default_storage_factory_builder.go.
 var (
 	Namespaces = define[corev1.Namespace]("v1", Resource{ShortNames: []string{"ns"},
 		Sub: []string{"status", "finalize"}, Modelled: true})
@@ -58,7 +58,7 @@ var (
 	PodTemplates = define[corev1.PodTemplate]("v1", Resource{Namespaced: true})
 )
 
-// The resources of workloads.
+// Workload resources.
 var (
 	Deployments = define[appsv1.Deployment]("apps/v1", Resource{ShortNames: []string{"deploy"}, Categories: all,
 		Namespaced: true, Sub: []string{"status", "scale"}, Modelled: true})
@@ -82,7 +82,7 @@ var (
 	RuntimeClasses = define[nodev1.RuntimeClass]("node.k8s.io/v1", Resource{Plural: "runtimeclasses"})
 )
 
-// The resources of the network, of leases and of storage.
+// Networking, Lease and storage resources.
 var (
 	Leases         = define[coordinationv1.Lease]("coordination.k8s.io/v1", Resource{Namespaced: true, Modelled: true})
 	EndpointSlices = define[discoveryv1.EndpointSlice]("discovery.k8s.io/v1", Resource{Namespaced: true,
@@ -100,7 +100,7 @@ var (
 		Modelled: true})
 )
 
-// The resources of access and admission.
+// Access control, admission and flow control resources.
 var (
 	Roles = define[rbacv1.Role]("rbac.authorization.k8s.io/v1",
 		Resource{Namespaced: true, Modelled: true})
@@ -124,9 +124,9 @@ var (
 
 var all = []string{"all"}
 
-// resources lists every resource in the order in which an API server names its groups (cmd/kube-apiserver's
-// GroupPriorityMinimum, pkg/controlplane/apiserver/aggregator.go, v1.36) and, within a group, by plural. A name that
-// several groups have means the first of them.
+// resources lists all stored resources, ordered by API group priority (cmd/kube-apiserver's GroupPriorityMinimum,
+// pkg/controlplane/apiserver/aggregator.go, v1.36) and then by plural name. A name that exists in several groups
+// resolves to the first.
 var resources = [...]*Resource{
 	ConfigMaps, Endpoints, Events, LimitRanges, Namespaces, Nodes, PersistentVolumeClaims, PersistentVolumes, Pods,
 	PodTemplates, ReplicationControllers, ResourceQuotas, Secrets, ServiceAccounts, Services,
@@ -152,7 +152,8 @@ var resources = [...]*Resource{
 	StorageVersionMigrations,
 }
 
-// define makes the resource of a type, with what follows from its name. A plural that ends in s need not be given.
+// defineResource returns the Resource for Go type T, deriving its names from the type name. r.Plural may be omitted if
+// it is the singular plus "s".
 func define[T any, P interface {
 	*T
 	Object
@@ -161,7 +162,7 @@ func define[T any, P interface {
 	return complete(apiVersion, reflect.TypeFor[T]().Name(), r)
 }
 
-// complete fills in what follows from a resource's kind and from its New.
+// completeResource fills in the fields of r that are derived from its kind and its New function.
 func complete(apiVersion, kind string, r Resource) *Resource {
 	r.GVK = schema.FromAPIVersionAndKind(apiVersion, kind)
 	r.Singular = strings.ToLower(kind)

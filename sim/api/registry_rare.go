@@ -17,8 +17,8 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// The resources that few clusters have objects of. They are stored, nothing acts on them, and they cost nothing
-// until somebody asks for them.
+// Rarely used resources. Their objects are stored but no component acts on them, and they have no overhead until a
+// client requests them.
 var (
 	MutatingAdmissionPolicies = rare[admissionv1.MutatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
 		Resource{Plural: "mutatingadmissionpolicies", Categories: []string{"api-extensions"}})
@@ -47,7 +47,7 @@ var (
 	StorageVersionMigrations = rare[migrationv1.StorageVersionMigration]("storagemigration.k8s.io/v1", Resource{
 		Sub: []string{"status"}})
 
-	// Kinds that k8s.io/api has no types of, or has no more.
+	// Kinds that have no Go type in k8s.io/api, or whose type has been removed from it.
 	PodSecurityPolicies = untyped("policy/v1beta1", "PodSecurityPolicy",
 		Resource{Plural: "podsecuritypolicies", ShortNames: []string{"psp"}})
 	CustomResourceDefinitions = untyped("apiextensions.k8s.io/v1", "CustomResourceDefinition",
@@ -59,7 +59,7 @@ var (
 			Categories: []string{"api-extensions"}, Sub: []string{"status"}})
 )
 
-// rare is define for a resource that few clusters have objects of.
+// defineRare is like defineResource, but marks the resource as rarely used.
 func rare[T any, P interface {
 	*T
 	Object
@@ -68,7 +68,7 @@ func rare[T any, P interface {
 	return define[T, P](apiVersion, r)
 }
 
-// untyped is rare for a resource whose objects have no Go type.
+// defineUnstructured is like defineRare for a resource whose objects have no Go type.
 func untyped(apiVersion, kind string, r Resource) *Resource {
 	gvk := schema.FromAPIVersionAndKind(apiVersion, kind)
 	r.Rare = true
@@ -80,7 +80,7 @@ func untyped(apiVersion, kind string, r Resource) *Resource {
 	return complete(apiVersion, kind, r)
 }
 
-// CustomResource is the resource that a version of a definition makes.
+// CustomResource returns the Resource for one version of a CustomResourceDefinition.
 func CustomResource(d *crd.Definition, v *crd.Version) *Resource {
 	n := &d.Spec.Names
 	r := Resource{Plural: n.Plural, ShortNames: n.ShortNames, Categories: n.Categories, Definition: d, Version: v,
@@ -96,12 +96,12 @@ func CustomResource(d *crd.Definition, v *crd.Version) *Resource {
 	return custom
 }
 
-// hasStatus reports whether a custom resource's status is written apart from the rest.
+// hasStatus reports whether a custom resource has the status subresource.
 func (r *Resource) hasStatus() bool { return r.HasSub("status") }
 
-// beforeCustom does what a custom resource's strategy and schema do before a create, or before an update of old
-// (apiextensions-apiserver pkg/registry/customresource/strategy.go, v0.36): it is stored in the storage version,
-// without what the schema does not have and with its defaults. Errors: what is wrong with it.
+// prepareCustomResource applies a custom resource's strategy and schema before a create (old is nil) or an update
+// (apiextensions-apiserver pkg/registry/customresource/strategy.go, v0.36). It converts u to the storage version,
+// prunes unknown fields, applies defaults and returns any validation errors.
 func (r *Resource) beforeCustom(u, old *unstructured.Unstructured, subresource string) field.ErrorList {
 	switch {
 	case old == nil:
@@ -144,8 +144,8 @@ func (r *Resource) beforeCustom(u, old *unstructured.Unstructured, subresource s
 	return wrong
 }
 
-// Conform gives a custom resource the defaults of its schema, and takes off the fields that the schema does not have.
-// It returns their paths. Other objects stay as they are.
+// DefaultAndPrune applies a custom resource's schema defaults and removes the fields that the schema does not define.
+// It returns the paths of the removed fields. Built-in objects are left unchanged.
 func (r *Resource) Conform(obj Object) (unknown []string) {
 	u, ok := obj.(*unstructured.Unstructured)
 	if !ok || r.Version == nil || r.Version.Schema == nil {
@@ -155,13 +155,13 @@ func (r *Resource) Conform(obj Object) (unknown []string) {
 	return r.Version.Schema.OpenAPIV3Schema.Prune(u.Object, true, "")
 }
 
-// Scales describes the subresource scale, which is not stored.
+// Scales returns the Resource that describes the scale subresource, which is not stored.
 func Scales() *Resource {
 	return &Resource{GVK: autoscalingv1.SchemeGroupVersion.WithKind("Scale"), Plural: "scales", Namespaced: true,
 		New: func() Object { return &autoscalingv1.Scale{} }}
 }
 
-// ReplicasPath returns the field that the subresource scale sets.
+// ReplicasPath returns the path of the field that the scale subresource sets.
 func (r *Resource) ReplicasPath() []string {
 	if r.Definition != nil {
 		return r.Version.Subresources.Scale.SpecReplicasPath.Fields()
@@ -169,11 +169,11 @@ func (r *Resource) ReplicasPath() []string {
 	return []string{"spec", "replicas"}
 }
 
-// sameContent reports whether two objects differ at most in what does not count as a change of the specification.
+// sameContent reports whether two custom resources are equal, ignoring the fields that do not affect their generation.
 func sameContent(a, b map[string]any, hasStatus bool) bool {
 	without := func(m map[string]any) map[string]any {
 		kept := make(map[string]any, len(m))
-		for key, value := range m { // any order: into a map
+		for key, value := range m { // any order: entries are copied into another map
 			if key != "metadata" && key != "apiVersion" && (key != "status" || !hasStatus) {
 				kept[key] = value
 			}

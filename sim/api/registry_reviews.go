@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Questions to an API server: who creates one gets it back with its answer, and nothing is stored
+// Review resources. Creating one stores nothing: the API server returns the object with the result in its status
 // (pkg/registry/{authentication,authorization}, v1.36).
 var (
 	SelfSubjectReviews        = review[authenticationv1.SelfSubjectReview]("authentication.k8s.io/v1", false)
@@ -19,15 +19,15 @@ var (
 	SubjectAccessReviews      = review[authorizationv1.SubjectAccessReview]("authorization.k8s.io/v1", false)
 )
 
-// ComponentStatuses are not stored either: an API server makes them up when it is asked.
+// ComponentStatuses is a virtual resource: the API server computes its objects on each request.
 var ComponentStatuses = define[corev1.ComponentStatus]("v1", Resource{Plural: "componentstatuses",
 	ShortNames: []string{"cs"}, Modelled: true})
 
-// mapped is all that has a name in the API: the resources, and what is not stored.
+// allResources lists every built-in resource, both stored and virtual.
 var mapped = slices.Concat(resources[:], []*Resource{ComponentStatuses, SelfSubjectReviews, TokenReviews,
 	LocalSubjectAccessReviews, SelfSubjectAccessReviews, SelfSubjectRulesReviews, SubjectAccessReviews})
 
-// Reviews returns the resources that answer questions.
+// Reviews returns the review resources, such as TokenReviews and SubjectAccessReviews.
 func Reviews() []*Resource { return mapped[len(resources)+1:] }
 
 func review[T any, P interface {

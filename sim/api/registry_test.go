@@ -20,7 +20,7 @@ import (
 )
 
 func TestResourcesAreFoundByWhatUsersType(t *testing.T) {
-	for typed, want := range map[string]*Resource{ // any order: each is checked alone
+	for typed, want := range map[string]*Resource{ // any order: each case is checked independently
 		"po": Pods, "pod": Pods, "pods": Pods, "Pod": Pods, "deploy": Deployments, "deployments.apps": Deployments,
 		"deployment.v1.apps": Deployments, "deployments.app": Deployments, "svc": Services, "ep": Endpoints, "no": Nodes,
 		"pdb": PodDisruptionBudgets, "ds": DaemonSets, "sts": StatefulSets, "rs": ReplicaSets, "leases": Leases,
@@ -97,7 +97,7 @@ func TestObjectsAreNamedAsTheTraceNamesThem(t *testing.T) {
 func TestReleasesServeTheVersionsThatTheyHave(t *testing.T) {
 	for _, row := range []struct {
 		apiVersion, kind string
-		first, last      int // minors; 0: the newest that ksim knows
+		first, last      int // first and last minor release; last is 0 if the newest release still serves it
 	}{
 		{"extensions/v1beta1", "Deployment", 11, 15}, {"apps/v1beta2", "StatefulSet", 11, 15},
 		{"apps/v1", "Deployment", 11, 0}, {"batch/v1beta1", "CronJob", 11, 24}, {"batch/v1", "CronJob", 21, 0},

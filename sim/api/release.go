@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// The minor releases that ksim knows, and the one that a scenario has unless it says otherwise.
+// The range of Kubernetes minor releases that ksim supports, and the default release for scenarios.
 const (
 	OldestMinor  = 11
 	NewestMinor  = 38
 	DefaultMinor = 36
 )
 
-// ConfirmedMinor is the newest release whose facts were compared with the source of kubernetes/kubernetes. Of later
-// ones only the libraries were read (tools/upstream). Their other facts are carried over from this one.
+// ConfirmedMinor is the newest release whose behavior was verified against the kubernetes/kubernetes source. For later
+// releases only the libraries were checked (tools/upstream); everything else is carried over from this release.
 const ConfirmedMinor = 37
 
-// Release is a release of Kubernetes and what it does differently from others. Numbers that a flag can set are the
-// defaults of that flag. Facts are those of the .0 patch release of a minor, unless they say otherwise; a boundary
-// "from 1.N" means absent or different in 1.(N-1).0. "K@1.N" is a file of k8s.io/kubernetes v1.N.0.
+// Release describes a Kubernetes release and the behavior that distinguishes it from other releases. Values that a flag
+// can override hold the flag's default. Unless noted otherwise, each value applies to the .0 patch release; "from v1.N"
+// means that the behavior was absent or different in v1.(N-1).0. Source paths refer to k8s.io/kubernetes at the .0 tags
+// of the listed releases.
 type Release struct {
 	Minor, Patch int
 
@@ -37,7 +38,7 @@ type Release struct {
 	Repairs
 }
 
-// ParseRelease reads a version as users write it: v1.36, 1.36, v1.36.2. An error lists what is allowed.
+// ParseRelease parses a version such as v1.36, 1.36 or v1.36.2. The error lists the supported versions.
 func ParseRelease(text string) (*Release, error) {
 	parts := strings.Split(strings.TrimPrefix(text, "v"), ".")
 	if len(parts) == 2 || len(parts) == 3 {
@@ -57,11 +58,12 @@ func ParseRelease(text string) (*Release, error) {
 		"as v1.%d or v1.%d.0)", text, OldestMinor, NewestMinor, DefaultMinor, DefaultMinor)
 }
 
-// usualPatch is the patch release that a minor means when none is named: .0, or the first that has repaired what .0 had
-// broken and whose scenarios would end otherwise on nearly every cluster of that minor.
+// defaultPatch returns the patch release used when only a minor is given. It is 0, unless the .0 release had a
+// regression that would make scenarios end differently than on nearly all real clusters of that minor; then it is the
+// first fixed patch.
 func usualPatch(minor int) int { return since(minor, 0, at(27, 9), at(28, 5), at(29, 0)) }
 
-// ReleaseOf returns the release of a minor that is known, as somebody means it who names no patch.
+// ReleaseOf returns the release for a supported minor version, at its default patch level.
 func ReleaseOf(minor int) *Release { return releaseOf(minor, usualPatch(minor)) }
 
 func releaseOf(minor, patch int) *Release {
@@ -78,22 +80,22 @@ func releaseOf(minor, patch int) *Release {
 		WorkloadFacts:      workloadFacts(minor),
 		KubectlFacts:       kubectlFacts(minor),
 	}
-	// CHANGELOG-1.27, CHANGELOG-1.28: repaired in v1.27.9 and v1.28.5, kubernetes PRs 121921 and 121920. Before v1.27 no
-	// such pod ended well (EndedPodsAreTerminal).
+	// Fixed in v1.27.9 and v1.28.5 by Kubernetes PRs 121921 and 121920 (CHANGELOG-1.27, CHANGELOG-1.28). Before v1.27,
+	// StatefulSet pods never reached Succeeded (see DeletedPodsAreTerminal).
 	r.StatefulSetReplacesSucceeded = minor >= 29 || minor == 28 && patch >= 5 || minor == 27 && patch >= 9
 	r.Repairs = repairsOf(minor, patch)
 	return r
 }
 
-// Repairs says which bugs that people have reported are repaired in a release. Many were repaired in a patch release.
+// BugFixes records which reported upstream bugs are fixed in a release. Many of the fixes shipped in patch releases.
 type Repairs struct {
-	CancelsToleratedEviction bool // an eviction is cancelled when the pod tolerates the remaining taints for ever
-	ReadyAwaitsStartup       bool // a container without a readiness probe is not ready before it has started
-	StartupProbeSyncsPod     bool // the result of a startup probe counts at once, and not at the pod's next sync
-	JobDeadlineRequeued      bool // each sync of a Job queues the one at its deadline; else only the first sync does
-	LateFinalizersNoticed    bool // the garbage collector acts on finalizers that come after the deletion began
-	StatefulSetHealthyIsAged bool // a StatefulSet's pod is healthy only after minReadySeconds
-	LastEndpointRemoved      bool // the last API server removes its address from the Service when it shuts down
+	CancelsToleratedEviction bool // a pending eviction is canceled once the pod tolerates the remaining taints indefinitely
+	ReadyAwaitsStartup       bool // a container without a readiness probe is not ready until it has started
+	StartupProbeSyncsPod     bool // a startup probe result takes effect immediately, not at the pod's next sync
+	JobDeadlineRequeued      bool // every Job sync, not just the first, requeues the Job for its deadline
+	LateFinalizersNoticed    bool // the garbage collector handles finalizers that are added after deletion has begun
+	StatefulSetHealthyIsAged bool // a StatefulSet pod counts as healthy only after minReadySeconds
+	LastEndpointRemoved      bool // the last API server removes its address from the kubernetes Service on shutdown
 }
 
 func repairsOf(minor, patch int) Repairs {
@@ -102,25 +104,25 @@ func repairsOf(minor, patch int) Repairs {
 			return minor == c.minor && patch >= c.value
 		})
 	}
-	// The numbers are those of pull requests of kubernetes/kubernetes, and the releases are from the CHANGELOGs.
+	// The PR numbers refer to kubernetes/kubernetes. The fixed releases come from the changelogs.
 	return Repairs{
-		CancelsToleratedEviction: from(19, at(16, 15), at(17, 12), at(18, 9)), // 93722
-		ReadyAwaitsStartup:       from(19, at(18, 6)),                         // 92196
-		StartupProbeSyncsPod:     from(21),                                    // 98376
-		JobDeadlineRequeued:      from(25, at(22, 12), at(23, 9), at(24, 3)),  // 110294
-		LateFinalizersNoticed:    from(16),                                    // 81081, by its date
-		StatefulSetHealthyIsAged: from(34),                                    // 130909
-		LastEndpointRemoved:      from(28),                                    // 116685
+		CancelsToleratedEviction: from(19, at(16, 15), at(17, 12), at(18, 9)), // fixed by Kubernetes PR 93722
+		ReadyAwaitsStartup:       from(19, at(18, 6)),                         // fixed by Kubernetes PR 92196
+		StartupProbeSyncsPod:     from(21),                                    // fixed by Kubernetes PR 98376
+		JobDeadlineRequeued:      from(25, at(22, 12), at(23, 9), at(24, 3)),  // fixed by Kubernetes PR 110294
+		LateFinalizersNoticed:    from(16),                                    // fixed by Kubernetes PR 81081; release inferred from its date
+		StatefulSetHealthyIsAged: from(34),                                    // fixed by Kubernetes PR 130909
+		LastEndpointRemoved:      from(28),                                    // fixed by Kubernetes PR 116685
 	}
 }
 
-// Version is the full version: v1.36.0.
+// Version returns the full version, such as v1.36.0.
 func (r *Release) Version() string { return fmt.Sprintf("v1.%d.%d", r.Minor, r.Patch) }
 
-// MinorVersion is the version without the patch: v1.36.
+// MinorVersion returns the version without the patch number, such as v1.36.
 func (r *Release) MinorVersion() string { return fmt.Sprintf("v1.%d", r.Minor) }
 
-// Name is the shortest version that means the release: v1.36, v1.36.2, v1.28.0.
+// Name returns the shortest version string that identifies the release, such as v1.36, v1.36.2 or v1.28.0.
 func (r *Release) Name() string {
 	if r.Patch == usualPatch(r.Minor) {
 		return r.MinorVersion()
@@ -128,170 +130,179 @@ func (r *Release) Name() string {
 	return r.Version()
 }
 
-// EtcdVersion is the version of the bundled etcd without its image's revision: 3.5.6 of 3.5.6-0.
+// EtcdVersion returns the bundled etcd version without the image revision, such as 3.5.6 for 3.5.6-0.
 func (r *Release) EtcdVersion() string {
 	version, _, _ := strings.Cut(r.Etcd, "-")
 	return version
 }
 
-// Bundled are the tags of the images that kubeadm installs.
+// BundledImages holds the tags of the images that kubeadm installs.
 type Bundled struct{ Etcd, CoreDNS, Pause string }
 
-// bundled has a row for each minor from 1.11: K@each:cmd/kubeadm/app/constants/constants.go.
+// bundledImages has one row per minor release, starting at v1.11. Source: cmd/kubeadm/app/constants/constants.go of
+// each release.
 var bundled = [...]Bundled{
-	{"3.2.18", "1.1.3", "3.1"}, // 1.11
+	{"3.2.18", "1.1.3", "3.1"}, // Kubernetes v1.11
 	{"3.2.24", "1.2.2", "3.1"},
 	{"3.2.24", "1.2.6", "3.1"},
 	{"3.3.10", "1.3.1", "3.1"},
-	{"3.3.10", "1.3.1", "3.1"}, // 1.15
+	{"3.3.10", "1.3.1", "3.1"}, // Kubernetes v1.15
 	{"3.3.15-0", "1.6.2", "3.1"},
 	{"3.4.3-0", "1.6.5", "3.1"},
 	{"3.4.3-0", "1.6.7", "3.2"},
 	{"3.4.9-1", "1.7.0", "3.2"},
-	{"3.4.13-0", "1.7.0", "3.2"}, // 1.20
+	{"3.4.13-0", "1.7.0", "3.2"}, // Kubernetes v1.20
 	{"3.4.13-0", "v1.8.0", "3.4.1"},
 	{"3.5.0-0", "v1.8.4", "3.5"},
 	{"3.5.1-0", "v1.8.6", "3.6"},
 	{"3.5.3-0", "v1.8.6", "3.7"},
-	{"3.5.4-0", "v1.9.3", "3.8"}, // 1.25
+	{"3.5.4-0", "v1.9.3", "3.8"}, // Kubernetes v1.25
 	{"3.5.6-0", "v1.9.3", "3.9"},
 	{"3.5.7-0", "v1.10.1", "3.9"},
 	{"3.5.9-0", "v1.10.1", "3.9"},
 	{"3.5.10-0", "v1.11.1", "3.9"},
-	{"3.5.12-0", "v1.11.1", "3.9"}, // 1.30
+	{"3.5.12-0", "v1.11.1", "3.9"}, // Kubernetes v1.30
 	{"3.5.15-0", "v1.11.1", "3.10"},
 	{"3.5.16-0", "v1.11.3", "3.10"},
 	{"3.5.21-0", "v1.12.0", "3.10"},
 	{"3.6.4-0", "v1.12.1", "3.10.1"},
-	{"3.6.6-0", "v1.13.1", "3.10.1"}, // 1.35
+	{"3.6.6-0", "v1.13.1", "3.10.1"}, // Kubernetes v1.35
 	{"3.6.8-0", "v1.14.2", "3.10.2"},
 	{"3.7.0-0", "v1.14.6", "3.10.2"},
-	{"3.7.0-0", "v1.14.6", "3.10.2"}, // 1.38: carried over; v1.38.0-alpha.2 had etcd 3.7.1 and CoreDNS v1.14.7
+	{"3.7.0-0", "v1.14.6", "3.10.2"}, // Kubernetes v1.38: copied from v1.37; v1.38.0-alpha.2 had etcd 3.7.1 and CoreDNS v1.14.7
 }
 
-// NodeLifecycleFacts are about who notices a lost node, and what happens to its pods.
+// NodeLifecycleFacts describes how a release detects an unreachable node and handles its pods.
 type NodeLifecycleFacts struct {
 	NodeMonitorGracePeriod   time.Duration
-	TaintOneTickLate         bool // the NoExecute taint follows the status that the tick before wrote
-	TaintNodesByCondition    bool // NoSchedule taints follow conditions
-	TaintBasedEvictions      bool // else: pods are deleted by --pod-eviction-timeout, without taints
+	TaintOneTickLate         bool // the NoExecute taint is based on the node status written in the previous monitor pass
+	TaintNodesByCondition    bool // node conditions are reflected as NoSchedule taints
+	TaintBasedEvictions      bool // if false, pods are deleted after --pod-eviction-timeout, without taints
 	PodEvictionTimeoutFlag   bool // --pod-eviction-timeout and --enable-taint-manager exist
-	SeparateTaintEviction    bool // taint-eviction-controller on its own
-	DisruptionTargetPodState bool // the condition DisruptionTarget on what is evicted
-	OutOfServiceTaint        bool // PodGC honours node.kubernetes.io/out-of-service
-	PodGCQuarantine          bool // PodGC waits for a missing node; else it asks the API for all nodes each time
-	PodGCMarksFailed         bool // before PodGC deletes a pod it sets its phase to Failed
-	LateNodePods             bool // pods that come to a lost node late are seen to; marking them is tried again
-	NodeNotReadyPodEvents    bool // the event NodeNotReady also about the pods of a lost node
-	DisruptionExclusionLabel bool // node.kubernetes.io/exclude-disruption counts
-	MasterNamesExcluded      bool // nodes that are named master are not counted in their zone
-	DeletesTaintedPodsOnce   bool // taint eviction forgets a pod that it deleted only when that is gone
-	TaintRestored            bool // a NoExecute taint that somebody took off a lost node is put on again
+	SeparateTaintEviction    bool // taint-eviction-controller runs as a separate controller
+	DisruptionTargetPodState bool // evicted pods get the DisruptionTarget condition
+	OutOfServiceTaint        bool // PodGC honors the node.kubernetes.io/out-of-service taint
+	PodGCQuarantine          bool // PodGC waits for a missing node to reappear; if false, it lists all nodes on every pass
+	PodGCMarksFailed         bool // PodGC sets a pod's phase to Failed before deleting it
+	LateNodePods             bool // pods bound to an already unreachable node are handled, and marking pods not ready is retried
+	NodeNotReadyPodEvents    bool // NodeNotReady Events are also emitted for the pods of an unreachable node
+	DisruptionExclusionLabel bool // the node.kubernetes.io/exclude-disruption label is honored
+	MasterNamesExcluded      bool // nodes with "master" names are excluded from their zone's health calculation
+	DeletesTaintedPodsOnce   bool // taint eviction keeps tracking a pod it deleted until the pod is gone
+	TaintRestored            bool // a NoExecute taint that was removed from an unreachable node is added again
 }
 
 func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 	return NodeLifecycleFacts{
-		// K@1.31, K@1.32:pkg/controller/nodelifecycle/config/v1alpha1/defaults.go
+		// Source: pkg/controller/nodelifecycle/config/v1alpha1/defaults.go in v1.31 and v1.32.
 		NodeMonitorGracePeriod: since(minor, 40*time.Second, at(32, 50*time.Second)),
-		// K@1.33, K@1.34:pkg/controller/nodelifecycle/node_lifecycle_controller.go
+		// Source: pkg/controller/nodelifecycle/node_lifecycle_controller.go in v1.33 and v1.34.
 		TaintOneTickLate: minor <= 33,
-		// K@1.11, K@1.12:pkg/features/kube_features.go: beta 1.12, GA 1.17
+		// Beta in v1.12, GA in v1.17. Source: pkg/features/kube_features.go in v1.11 and v1.12.
 		TaintNodesByCondition: minor >= 12,
-		// K@1.12, K@1.14:pkg/features/kube_features.go: beta 1.13, GA 1.18
+		// Beta in v1.13, GA in v1.18. Source: pkg/features/kube_features.go in v1.12 and v1.14.
 		TaintBasedEvictions: minor >= 13,
-		// K@1.26, K@1.27:cmd/kube-controller-manager/app/options/nodelifecyclecontroller.go
+		// Source: cmd/kube-controller-manager/app/options/nodelifecyclecontroller.go in v1.26 and v1.27.
 		PodEvictionTimeoutFlag: minor <= 26,
-		// K:pkg/features/kube_features.go SeparateTaintEvictionController: beta 1.29, GA 1.34
+		// Feature gate SeparateTaintEvictionController: beta in v1.29, GA in v1.34 (pkg/features/kube_features.go).
 		SeparateTaintEviction: minor >= 29,
-		// K:pkg/features/kube_features.go PodDisruptionConditions: beta 1.26, GA 1.31
+		// Feature gate PodDisruptionConditions: beta in v1.26, GA in v1.31 (pkg/features/kube_features.go).
 		DisruptionTargetPodState: minor >= 26,
-		// K:pkg/features/kube_features.go NodeOutOfServiceVolumeDetach: beta 1.26, GA 1.28
+		// Feature gate NodeOutOfServiceVolumeDetach: beta in v1.26, GA in v1.28 (pkg/features/kube_features.go).
 		OutOfServiceTaint: minor >= 26,
-		// K@1.16, K@1.17:pkg/controller/podgc/gc_controller.go
+		// Source: pkg/controller/podgc/gc_controller.go in v1.16 and v1.17.
 		PodGCQuarantine: minor >= 17,
-		// K@1.24, K@1.28:pkg/controller/podgc/gc_controller.go; the gate of DisruptionTargetPodState
+		// Tied to the PodDisruptionConditions feature gate. Source: pkg/controller/podgc/gc_controller.go in v1.24 and
+		// v1.28.
 		PodGCMarksFailed: minor >= 26,
-		// K@1.16, K@1.17:pkg/controller/nodelifecycle/node_lifecycle_controller.go podUpdateQueue, nodesToRetry
+		// Source: podUpdateQueue and nodesToRetry in pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.16 and
+		// v1.17.
 		LateNodePods: minor >= 17,
-		// K@1.18, K@1.19:pkg/controller/util/node/controller_utils.go
+		// Source: pkg/controller/util/node/controller_utils.go in v1.18 and v1.19.
 		NodeNotReadyPodEvents: minor >= 19,
-		// K@1.18, K@1.19:pkg/features/kube_features.go NodeDisruptionExclusion: beta on 1.19, GA 1.21
+		// Feature gate NodeDisruptionExclusion: beta and on in v1.19, GA in v1.21 (pkg/features/kube_features.go, v1.18 and
+		// v1.19).
 		DisruptionExclusionLabel: minor >= 19,
-		// K@1.12, K@1.20:pkg/controller/nodelifecycle; LegacyNodeRoleBehavior: beta 1.19, off 1.21
+		// Feature gate LegacyNodeRoleBehavior: beta in v1.19, off in v1.21. Source: pkg/controller/nodelifecycle in v1.12
+		// and v1.20.
 		MasterNamesExcluded: minor <= 20,
-		// K@1.32, K@1.33:pkg/controller/tainteviction/timed_workers.go
+		// Source: pkg/controller/tainteviction/timed_workers.go in v1.32 and v1.33.
 		DeletesTaintedPodsOnce: minor <= 32,
-		// K@1.18, K@1.19:pkg/controller/nodelifecycle/node_lifecycle_controller.go markNodeForTainting
+		// Source: markNodeForTainting in pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.18 and v1.19.
 		TaintRestored: minor >= 19,
 	}
 }
 
-// KubeletFacts are about kubelets and their heartbeats.
+// KubeletFacts describes the release-specific behavior of the kubelet and its heartbeats.
 type KubeletFacts struct {
-	NodeLeases                bool          // heartbeats by Lease; else by node status alone
-	NodeStatusReportFrequency time.Duration // how often an unchanged status is posted
-	HTTP2HealthCheck          bool          // clients notice a dead connection after 30 s + 15 s
-	ClosesConnections         bool          // a kubelet whose heartbeats fail twice closes its connections
+	NodeLeases                bool          // heartbeats use a Lease; if false, they use node status updates only
+	NodeStatusReportFrequency time.Duration // how often the kubelet posts an unchanged node status
+	HTTP2HealthCheck          bool          // clients detect a dead HTTP/2 connection after 30s idle plus a 15s ping timeout
+	ClosesConnections         bool          // the kubelet closes its connections after two failed heartbeats
 	StartupProbes             bool
-	PodReadyToStartContainers bool // the condition of that name
-	GracefulNodeShutdown      bool // when configured
-	RestartAtExpiry           bool // a worker wakes when the back-off ends, not at its next resync
-	EndedPodsAreTerminal      bool // a deleted pod is Succeeded or Failed before its object goes; else it stays Running
-	EndsAfterContainers       bool // a pod is Succeeded or Failed only once no container of it can run
-	KilledPodsKeepStatus      bool // a pod that the kubelet evicts keeps the rest of its status
-	ProbesBeginWithPod        bool // even the first status after a restart knows of probes: not ready until they succeed
+	PodReadyToStartContainers bool // the kubelet sets the PodReadyToStartContainers condition
+	GracefulNodeShutdown      bool // graceful node shutdown is available if configured
+	RestartAtExpiry           bool // a pod worker wakes when the restart backoff expires, not at its next resync
+	EndedPodsAreTerminal      bool // a deleted pod becomes Succeeded or Failed before it is removed; if false, it stays Running
+	EndsAfterContainers       bool // a pod becomes Succeeded or Failed only once none of its containers can run
+	KilledPodsKeepStatus      bool // a pod evicted by the kubelet keeps the rest of its status
+	ProbesBeginWithPod        bool // the first status after a kubelet restart already reflects probes: not ready until they pass
 }
 
 func kubeletFacts(minor int) KubeletFacts {
 	return KubeletFacts{
-		// K@1.12, K@1.14:pkg/features/kube_features.go NodeLease: beta 1.14, GA 1.17
+		// Feature gate NodeLease: beta in v1.14, GA in v1.17 (pkg/features/kube_features.go, v1.12 and v1.14).
 		NodeLeases: minor >= 14,
-		// K@1.14, 1.16, 1.17:pkg/kubelet/apis/config/v1beta1/defaults.go; without Leases every status is posted:
-		// nodeStatusUpdateFrequency 10s
+		// Without Leases, the status is posted at every nodeStatusUpdateFrequency (10s). Source:
+		// pkg/kubelet/apis/config/v1beta1/defaults.go in v1.14, v1.16 and v1.17.
 		NodeStatusReportFrequency: since(minor, 10*time.Second, at(14, time.Minute), at(17, 5*time.Minute)),
-		// apimachinery v0.19.0, v0.20.0:pkg/util/net/http.go
+		// Source: pkg/util/net/http.go in apimachinery v0.19.0 and v0.20.0.
 		HTTP2HealthCheck: minor >= 20,
-		// K@1.22, K@1.23:cmd/kubelet/app/server.go buildKubeletClientConfig
+		// Source: buildKubeletClientConfig in cmd/kubelet/app/server.go, v1.22 and v1.23.
 		ClosesConnections: minor <= 22,
-		// K@1.17, K@1.18:pkg/features/kube_features.go StartupProbe: beta 1.18, GA 1.20
+		// Feature gate StartupProbe: beta in v1.18, GA in v1.20 (pkg/features/kube_features.go, v1.17 and v1.18).
 		StartupProbes: minor >= 18,
-		// K:pkg/features/kube_features.go PodReadyToStartContainersCondition: beta 1.29
+		// Feature gate PodReadyToStartContainersCondition: beta in v1.29 (pkg/features/kube_features.go).
 		PodReadyToStartContainers: minor >= 29,
-		// K:pkg/features/kube_features.go GracefulNodeShutdown: beta 1.21
+		// Feature gate GracefulNodeShutdown: beta in v1.21 (pkg/features/kube_features.go).
 		GracefulNodeShutdown: minor >= 21,
-		// K@1.34, K@1.35:pkg/kubelet/pod_workers.go
+		// Source: pkg/kubelet/pod_workers.go in v1.34 and v1.35.
 		RestartAtExpiry: minor >= 35,
-		// K@1.26, K@1.27:pkg/kubelet/kubelet_pods.go getPhase, status/status_manager.go TerminatePod, canBeDeleted
+		// Source: getPhase in pkg/kubelet/kubelet_pods.go, and TerminatePod and canBeDeleted in status/status_manager.go,
+		// v1.26 and v1.27.
 		EndedPodsAreTerminal: minor >= 27,
-		// K@1.23, K@1.24:pkg/kubelet/status/status_manager.go mergePodStatus
+		// Source: mergePodStatus in pkg/kubelet/status/status_manager.go, v1.23 and v1.24.
 		EndsAfterContainers: minor >= 24,
-		// K@1.21, K@1.22:pkg/kubelet/pod_workers.go killPodNow
+		// Source: killPodNow in pkg/kubelet/pod_workers.go, v1.21 and v1.22.
 		KilledPodsKeepStatus: minor >= 22,
-		// K@1.24, K@1.25:pkg/kubelet/kubelet.go, whether HandlePodAdditions or syncPod calls probeManager.AddPod
+		// Depends on whether HandlePodAdditions or syncPod calls probeManager.AddPod (pkg/kubelet/kubelet.go, v1.24 and
+		// v1.25).
 		ProbesBeginWithPod: minor <= 24,
 	}
 }
 
-// SchedulerFacts are about kube-scheduler.
+// SchedulerFacts describes the release-specific behavior of kube-scheduler.
 type SchedulerFacts struct {
-	UnschedulableFlush     time.Duration // how long a pod may lie in the unschedulable pool without an event; 0: for ever
+	UnschedulableFlush     time.Duration // maximum time in the unschedulable pool without a cluster event; 0 means unlimited
 	QueueingHints          bool
-	PopFromBackoffQ        bool // an idle scheduler takes pods out of their back-off
+	PopFromBackoffQ        bool // an idle scheduler pops pods from the backoff queue early
 	AsyncPreemption        bool
-	DefaultSpreading       bool // system default constraints: hostname 3, zone 5
+	DefaultSpreading       bool // default topology spread constraints apply: maxSkew 3 per hostname, 5 per zone
 	Scores                 ScoreWeights
-	SchedulesDaemonSetPods bool // else the DaemonSet controller sets nodeName itself
+	SchedulesDaemonSetPods bool // if false, the DaemonSet controller sets nodeName itself
 }
 
-// ScoreWeights are the weights of the default score plugins; 0: there is none of that name.
+// ScoreWeights holds the weights of the scheduler's default score plugins. A weight of 0 means that the release lacks
+// the plugin.
 type ScoreWeights struct {
 	TaintToleration, NodeAffinity, PodTopologySpread, InterPodAffinity int64
 	NodeResourcesFit, NodeResourcesBalancedAllocation, ImageLocality   int64
 	SelectorSpread                                                     int64
 }
 
-// scoreWeights: K@1.11 to K@1.17:pkg/scheduler/algorithmprovider/defaults, K@1.18 to K@1.21:algorithmprovider/
-// registry.go, then apis/config/v1*/default_plugins.go.
+// scoreWeights returns the score plugin weights of a minor release. Sources: pkg/scheduler/algorithmprovider/defaults
+// for v1.11 to v1.17, algorithmprovider/registry.go for v1.18 to v1.21, and apis/config/v1*/default_plugins.go after
+// that.
 func scoreWeights(minor int) ScoreWeights {
 	return ScoreWeights{
 		TaintToleration:                 since[int64](minor, 1, at[int64](23, 3)),
@@ -307,22 +318,23 @@ func scoreWeights(minor int) ScoreWeights {
 
 func schedulerFacts(minor int) SchedulerFacts {
 	return SchedulerFacts{
-		// K@1.13, K@1.14, K@1.23, K@1.24:pkg/scheduler/internal/queue/scheduling_queue.go
+		// Source: pkg/scheduler/internal/queue/scheduling_queue.go in v1.13, v1.14, v1.23 and v1.24.
 		UnschedulableFlush: since(minor, 0, at(14, time.Minute), at(24, 5*time.Minute)),
-		// K:pkg/features/kube_features.go SchedulerQueueingHints: beta on 1.32, GA 1.34
+		// Feature gate SchedulerQueueingHints: beta and on in v1.32, GA in v1.34 (pkg/features/kube_features.go).
 		QueueingHints: minor >= 32,
-		// K:pkg/features/kube_features.go SchedulerPopFromBackoffQ, SchedulerAsyncPreemption: beta on 1.33
+		// Feature gates SchedulerPopFromBackoffQ and SchedulerAsyncPreemption: beta and on in v1.33
+		// (pkg/features/kube_features.go).
 		PopFromBackoffQ: minor >= 33,
 		AsyncPreemption: minor >= 33,
-		// K:pkg/features/kube_features.go DefaultPodTopologySpread: beta on 1.20, GA 1.24
+		// Feature gate DefaultPodTopologySpread: beta and on in v1.20, GA in v1.24 (pkg/features/kube_features.go).
 		DefaultSpreading: minor >= 20,
 		Scores:           scoreWeights(minor),
-		// K@1.11, K@1.12:pkg/features/kube_features.go ScheduleDaemonSetPods: beta 1.12, GA 1.17
+		// Feature gate ScheduleDaemonSetPods: beta in v1.12, GA in v1.17 (pkg/features/kube_features.go, v1.11 and v1.12).
 		SchedulesDaemonSetPods: minor >= 12,
 	}
 }
 
-// change is a value from a minor on.
+// versionedValue is a value that takes effect in a given minor release.
 type change[T any] struct {
 	minor int
 	value T
@@ -330,7 +342,7 @@ type change[T any] struct {
 
 func at[T any](minor int, value T) change[T] { return change[T]{minor, value} }
 
-// since returns the value of a fact in a release: the last change that it has seen, first if none.
+// valueForMinor returns the value of the last change at or before the given minor release, or first if there is none.
 func since[T any](minor int, first T, changes ...change[T]) T {
 	for _, c := range changes {
 		if minor >= c.minor {

@@ -5,126 +5,130 @@ import (
 	"time"
 )
 
-// ServerFacts are about kube-apiserver.
+// ServerFacts describes the release-specific behavior of kube-apiserver.
 type ServerFacts struct {
-	ConsistentListFromCache           bool // lists without a resourceVersion from the watch cache, after asking etcd
-	ResilientWatchCacheInitialization bool // lists on a cache that is not ready: 429 instead of going to etcd
-	RetryGenerateName                 bool // a generated name that exists is drawn again
-	LivezReadyz                       bool // /livez and /readyz beside /healthz
+	ConsistentListFromCache           bool // lists without a resourceVersion are served from the watch cache after checking etcd's revision
+	ResilientWatchCacheInitialization bool // lists return 429 while the watch cache is not ready, instead of going to etcd
+	RetryGenerateName                 bool // name generation is retried on a collision
+	LivezReadyz                       bool // /livez and /readyz are served in addition to /healthz
 	PodGeneration                     bool // pods have metadata.generation
-	EtcdByFirstName                   bool // a certificate of any etcd server must name the first of --etcd-servers
+	EtcdByFirstName                   bool // every etcd server's certificate must be valid for the first host in --etcd-servers
 }
 
 func serverFacts(minor int) ServerFacts {
 	return ServerFacts{
-		// gRPC v1.7.5, v1.13.0:transport/http2_client.go, under etcd's client: K@1.12, K@1.13, K@1.16:Godeps, go.mod
+		// Source: transport/http2_client.go in gRPC v1.7.5 and v1.13.0, as used by the etcd client (Godeps and go.mod of
+		// Kubernetes v1.12, v1.13 and v1.16).
 		EtcdByFirstName: 13 <= minor && minor <= 15,
-		// apiserver pkg/features/kube_features.go: beta on 1.31, GA 1.34
+		// Beta and on in v1.31, GA in v1.34 (apiserver pkg/features/kube_features.go).
 		ConsistentListFromCache: minor >= 31,
-		// apiserver pkg/features/kube_features.go: beta on 1.31, GA 1.34
+		// Beta and on in v1.31, GA in v1.34 (apiserver pkg/features/kube_features.go).
 		ResilientWatchCacheInitialization: minor >= 31,
-		// apiserver pkg/features/kube_features.go: beta on 1.31, GA 1.32
+		// Beta and on in v1.31, GA in v1.32 (apiserver pkg/features/kube_features.go).
 		RetryGenerateName: minor >= 31,
-		// K@1.15, K@1.16:pkg/kubeapiserver, CHANGELOG-1.16: /livez and /readyz
+		// Source: pkg/kubeapiserver in v1.15 and v1.16, and the /livez and /readyz entry in CHANGELOG-1.16.
 		LivezReadyz: minor >= 16,
-		// K@1.31, K@1.34:pkg/registry/core/pod/strategy.go; KEP-5067: from 1.33
+		// Added in v1.33 by KEP-5067. Source: pkg/registry/core/pod/strategy.go in v1.31 and v1.34.
 		PodGeneration: minor >= 33,
 	}
 }
 
-// ElectionFacts are about who leads among kube-controller-managers and among kube-schedulers: the library that they
-// elect a leader with (client-go tools/leaderelection) and what they do with the outcome.
+// ElectionFacts describes release-specific leader election in kube-controller-manager and kube-scheduler: the behavior
+// of the library (client-go tools/leaderelection) and how the components react to it.
 type ElectionFacts struct {
 	LeaderElectLock  Lock          // default of --leader-elect-resource-lock
-	ElectionTimeouts RequestLimits // of the lock's client
+	ElectionTimeouts RequestLimits // timeout policy of the client that reads and writes the lock
 
-	LeaseLocks      bool // leases can be a lock
-	AnnotationLocks bool // endpoints and configmaps can
-	MultiLocks      bool // endpointsleases and configmapsleases can
-	OnlyLeaseLocks  bool // and nothing else is taken for a valid flag
+	LeaseLocks      bool // the "leases" lock type is supported
+	AnnotationLocks bool // the "endpoints" and "configmaps" lock types are supported
+	MultiLocks      bool // the "endpointsleases" and "configmapsleases" lock types are supported
+	OnlyLeaseLocks  bool // flag validation rejects every lock type except "leases"
 
-	FreeLocks         bool // a record without a holder can be taken at once
-	LockTellsDuration bool // a lock is honoured as long as its record says; else as long as one's own flag does
+	FreeLocks         bool // a lock record without a holder can be acquired immediately
+	LockTellsDuration bool // candidates use the lease duration in the lock record; if false, they use their own flag
 	RenewFastPath     bool // a leader updates its lock without reading it first
-	ReleaseReadsLock  bool // before it writes
-	ReleaseTriesAgain bool // after a conflict
-	ElectionCheck     bool // kube-controller-manager's health depends on its renewals
-	ManagerLostExit   Exit // of kube-controller-manager when it could not renew its lock
-	SchedulerLostExit Exit // of kube-scheduler
-	// ManagerReleasesLock has kube-controller-manager handle SIGTERM, release its lock, and always exit with 0
+	ReleaseReadsLock  bool // a leader reads the lock before releasing it
+	ReleaseTriesAgain bool // releasing the lock is retried after a conflict
+	ElectionCheck     bool // kube-controller-manager's health check fails if it stops renewing its lock
+	ManagerLostExit   Exit // how kube-controller-manager exits when it fails to renew its lock
+	SchedulerLostExit Exit // how kube-scheduler exits when it fails to renew its lock
+	// ManagerReleasesLock makes kube-controller-manager handle SIGTERM, release its lock and always exit with status 0
 	// (ControllerManagerReleaseLeaderElectionLockOnExit, alpha in v1.36).
 	ManagerReleasesLock bool
-	SchedulerTermExits  bool // kube-scheduler handles SIGTERM: it releases its lock and exits with 0
+	SchedulerTermExits  bool // on SIGTERM, kube-scheduler releases its lock and exits with status 0
 }
 
-// RequestLimits says how long a request for a lock may take.
+// LockTimeoutPolicy determines the timeout of leader election requests.
 type RequestLimits int
 
-// The limits of requests for a lock.
+// Timeout policies for leader election requests.
 const (
-	Unlimited RequestLimits = iota // nothing ends it but the server, and a leader waits for it beyond its deadline
-	Deadline                       // the renew deadline
+	Unlimited RequestLimits = iota // no client timeout, so a leader can block past its renew deadline
+	Deadline                       // the timeout equals the renew deadline
 	HalfDeadline
 )
 
-// Exit is how a program ends by itself.
+// Exit describes how a program terminates itself.
 type Exit struct {
 	Code int
-	Why  string // its last words
+	Why  string // the last message the program logs
 }
 
-// Lock is the kind of object that a leader holds: --leader-elect-resource-lock.
+// LockType is the kind of object used as the leader election lock (--leader-elect-resource-lock).
 type Lock string
 
-// The kinds of locks.
+// Leader election lock types.
 const (
 	EndpointsLock       Lock = "endpoints"
-	EndpointsLeasesLock Lock = "endpointsleases" // both
+	EndpointsLeasesLock Lock = "endpointsleases" // locks both an Endpoints object and a Lease
 	LeasesLock          Lock = "leases"
 )
 
 func electionFacts(minor int) ElectionFacts {
 	return ElectionFacts{
-		// K@1.16, 1.17, 1.20:pkg/controller/apis/config/v1alpha1/defaults.go, pkg/scheduler/apis/config/v1alpha1,
-		// v1beta1/defaults.go
+		// Source: pkg/controller/apis/config/v1alpha1/defaults.go and
+		// pkg/scheduler/apis/config/{v1alpha1,v1beta1}/defaults.go in v1.16, v1.17 and v1.20.
 		LeaderElectLock: since(minor, EndpointsLock, at(17, EndpointsLeasesLock), at(20, LeasesLock)),
-		// K@1.11, 1.12:cmd/kube-controller-manager/app/options/options.go; client-go v8, v9:leaderelection.go (no
-		// time-out; then that of each round); K@1.20, 1.21: NewFromKubeconfig
+		// Sources: cmd/kube-controller-manager/app/options/options.go in v1.11 and v1.12; leaderelection.go in client-go v8
+		// (no timeout) and v9 (a timeout per renewal round); NewFromKubeconfig in v1.20 and v1.21.
 		ElectionTimeouts: since(minor, Unlimited, at(12, Deadline), at(21, HalfDeadline)),
-		// client-go v10 (1.13), v11 (1.14), v0.17, v0.23, v0.24:tools/leaderelection/resourcelock/interface.go
+		// Source: tools/leaderelection/resourcelock/interface.go in client-go v10 (Kubernetes v1.13), v11 (v1.14), v0.17,
+		// v0.23 and v0.24.
 		LeaseLocks: minor >= 14, AnnotationLocks: minor <= 23, MultiLocks: minor >= 17 && minor <= 26,
-		// K@1.26, 1.27:pkg/scheduler/apis/config/validation; controller-manager v0.26, v0.28:options/generic.go
+		// Sources: pkg/scheduler/apis/config/validation in v1.26 and v1.27; options/generic.go in controller-manager v0.26
+		// and v0.28.
 		OnlyLeaseLocks: minor >= 27,
-		// client-go v10 (1.13), v11 (1.14), v0.26, 0.27, 0.29, 0.30, 0.33, 0.34, 0.36, 0.37:
-		// tools/leaderelection/leaderelection.go
+		// Source: tools/leaderelection/leaderelection.go in client-go v10 (Kubernetes v1.13), v11 (v1.14), v0.26, v0.27,
+		// v0.29, v0.30, v0.33, v0.34, v0.36 and v0.37.
 		FreeLocks: minor >= 14, LockTellsDuration: minor >= 27, RenewFastPath: minor >= 30, ReleaseReadsLock: minor >= 34,
 		ReleaseTriesAgain: minor >= 37,
-		// K@1.12, 1.13:cmd/kube-controller-manager/app/controllermanager.go
+		// Source: cmd/kube-controller-manager/app/controllermanager.go in v1.12 and v1.13.
 		ElectionCheck: minor >= 13,
-		// K@1.23, 1.24, 1.35, 1.36:cmd/kube-controller-manager/app/controllermanager.go (Fatalf exits with 255)
+		// Fatalf exits with status 255. Source: cmd/kube-controller-manager/app/controllermanager.go in v1.23, v1.24, v1.35
+		// and v1.36.
 		ManagerLostExit: since(minor, Exit{255, "leaderelection lost"}, at(24, Exit{1, "leaderelection lost"}),
 			at(36, Exit{1, "leaderelection lost/stopped"})),
-		// K@1.15, 1.16, 1.21, 1.22, 1.23:cmd/kube-scheduler/app/server.go
+		// Source: cmd/kube-scheduler/app/server.go in v1.15, v1.16, v1.21, v1.22 and v1.23.
 		SchedulerLostExit: since(minor, Exit{1, "lost lease"}, at(16, Exit{255, "leaderelection lost"}),
 			at(22, Exit{1, "leaderelection lost"}), at(23, Exit{1, "Leaderelection lost"})),
-		// K@1.21, K@1.22:cmd/kube-scheduler/app/server.go
+		// Source: cmd/kube-scheduler/app/server.go in v1.21 and v1.22.
 		SchedulerTermExits: minor >= 22,
 	}
 }
 
-// KubeadmFacts are about what kubeadm installs, and the skew that it and the project allow.
+// KubeadmFacts describes what a release's kubeadm installs, and the version skew that kubeadm and Kubernetes allow.
 type KubeadmFacts struct {
 	Probes                   StaticPodProbes
-	LocalAPIServer           bool     // the managers' and schedulers' kubeconfigs name their own machine's server
-	KubeletLocalAPIServer    bool     // that of a control-plane kubelet, too
-	KubeletSkew              int      // how many minors a kubelet may be older than the API server
-	KubeadmKubeletSkew       int      // how many kubeadm's preflight lets it be
-	ControlPlaneLabels       []string // of control-plane Nodes
-	ControlPlaneTaints       []string // keys, all NoSchedule
-	EtcdLearnerJoin          bool     // a joining member is a learner first
+	LocalAPIServer           bool     // controller manager and scheduler kubeconfigs point to the local API server
+	KubeletLocalAPIServer    bool     // a control-plane kubelet's kubeconfig points to the local API server
+	KubeletSkew              int      // how many minor versions a kubelet may lag behind the API server
+	KubeadmKubeletSkew       int      // how many minor versions of kubelet skew kubeadm's preflight check allows
+	ControlPlaneLabels       []string // label keys of control-plane Nodes
+	ControlPlaneTaints       []string // taint keys of control-plane Nodes, all with effect NoSchedule
+	EtcdLearnerJoin          bool     // a new etcd member joins as a learner first
 	AddonsAfterControlPlane  bool     // CoreDNS and kube-proxy are upgraded with the last control-plane node
-	InsecureManagerPorts     bool     // the managers' and schedulers' probes go to 10252 and 10251, over http
-	UpgradeNodeConfigCommand bool     // `kubeadm upgrade node config --kubelet-version`
+	InsecureManagerPorts     bool     // controller manager and scheduler probes use plain HTTP on ports 10252 and 10251
+	UpgradeNodeConfigCommand bool     // `kubeadm upgrade node config --kubelet-version` exists
 }
 
 // StaticPodProbes are the probes in the manifests that kubeadm writes.
@@ -132,15 +136,15 @@ type StaticPodProbes struct {
 	APIServer, ControllerManager, Scheduler, Etcd ProbeSet
 }
 
-// ProbeSet is the paths of a container's probes; "" is no such probe. Liveness and startup probes have period 10 s,
-// time-out 15 s and 8 and 24 failures; readiness has period 1 s, time-out 15 s, 3 failures
-// (cmd/kubeadm/app/util/staticpod/utils.go, v1.19 to v1.37).
+// ProbeSet holds the paths of a container's probes; "" means that the probe is absent. Liveness and startup probes have
+// a 10s period, a 15s timeout and failure thresholds of 8 and 24. Readiness probes have a 1s period, a 15s timeout and
+// a threshold of 3 (cmd/kubeadm/app/util/staticpod/utils.go, v1.19 to v1.37).
 type ProbeSet struct {
 	Liveness, Readiness, Startup string
-	InitialDelaySeconds          int32 // of liveness
+	InitialDelaySeconds          int32 // initial delay of the liveness probe
 }
 
-// EtcdctlGet stands for the probe that runs `etcdctl get foo`: a linearizable read (K@1.14 and older).
+// EtcdctlGet represents the exec probe `etcdctl get foo`, a linearizable read, which kubeadm used up to v1.14.
 const EtcdctlGet = "etcdctl get foo"
 
 // The labels and taints of control-plane nodes.
@@ -152,33 +156,34 @@ const (
 func kubeadmFacts(minor int) KubeadmFacts {
 	return KubeadmFacts{
 		Probes: staticPodProbes(minor),
-		// K@1.19, K@1.20:cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go
+		// Source: cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go in v1.19 and v1.20.
 		LocalAPIServer: minor >= 20,
-		// K:cmd/kubeadm/app/features ControlPlaneKubeletLocalMode: beta on 1.33, GA 1.35
+		// Feature gate ControlPlaneKubeletLocalMode: beta and on in v1.33, GA in v1.35 (cmd/kubeadm/app/features).
 		KubeletLocalAPIServer: minor >= 33,
-		// KEP-3935; website#42218
+		// Sources: KEP-3935 and kubernetes/website#42218.
 		KubeletSkew: since(minor, 2, at(28, 3)),
-		// K@1.28, K@1.29:cmd/kubeadm/app/constants/constants.go
+		// Source: cmd/kubeadm/app/constants/constants.go in v1.28 and v1.29.
 		KubeadmKubeletSkew: since(minor, 1, at(29, 3)),
-		// K@1.19, 1.20, 1.24:cmd/kubeadm/app/phases/markcontrolplane/markcontrolplane.go
+		// Source: cmd/kubeadm/app/phases/markcontrolplane/markcontrolplane.go in v1.19, v1.20 and v1.24.
 		ControlPlaneLabels: slices.Clone(since(minor, []string{LabelMaster},
 			at(20, []string{LabelMaster, LabelControlPlane}), at(24, []string{LabelControlPlane}))),
-		// K@1.20, 1.24, 1.25:cmd/kubeadm/app/util/config/initconfiguration.go
+		// Source: cmd/kubeadm/app/util/config/initconfiguration.go in v1.20, v1.24 and v1.25.
 		ControlPlaneTaints: slices.Clone(since(minor, []string{LabelMaster},
 			at(24, []string{LabelMaster, LabelControlPlane}), at(25, []string{LabelControlPlane}))),
-		// K:cmd/kubeadm/app/features EtcdLearnerMode: beta on 1.29, GA 1.32
+		// Feature gate EtcdLearnerMode: beta and on in v1.29, GA in v1.32 (cmd/kubeadm/app/features).
 		EtcdLearnerJoin: minor >= 29,
-		// K@1.27, K@1.28:cmd/kubeadm/app/phases/upgrade/postupgrade.go
+		// Source: cmd/kubeadm/app/phases/upgrade/postupgrade.go in v1.27 and v1.28.
 		AddonsAfterControlPlane: minor >= 28,
-		// K@1.16, K@1.17:cmd/kubeadm/app/phases/controlplane/manifests.go
+		// Source: cmd/kubeadm/app/phases/controlplane/manifests.go in v1.16 and v1.17.
 		InsecureManagerPorts: minor <= 16,
-		// K@1.17, K@1.18:cmd/kubeadm/app/cmd/upgrade/node.go; deprecated from 1.15
+		// Deprecated since v1.15. Source: cmd/kubeadm/app/cmd/upgrade/node.go in v1.17 and v1.18.
 		UpgradeNodeConfigCommand: minor <= 17,
 	}
 }
 
-// staticPodProbes: K@1.11, 1.12, 1.14, 1.16-1.20, 1.24, 1.28, 1.31-1.34, 1.36, 1.37:
-// cmd/kubeadm/app/phases/controlplane/manifests.go and phases/etcd/local.go.
+// staticPodProbes returns the probes that kubeadm configures in a minor release. Source:
+// cmd/kubeadm/app/phases/controlplane/manifests.go and phases/etcd/local.go in v1.11, v1.12, v1.14, v1.16 to v1.20,
+// v1.24, v1.28, v1.31 to v1.34, v1.36 and v1.37.
 func staticPodProbes(minor int) StaticPodProbes {
 	old := ProbeSet{Liveness: "/healthz", InitialDelaySeconds: 15}
 	health := ProbeSet{Liveness: "/healthz", Startup: "/healthz", InitialDelaySeconds: 10}
@@ -197,190 +202,193 @@ func staticPodProbes(minor int) StaticPodProbes {
 	}
 }
 
-// WorkloadFacts are about the controllers of workloads and Services.
+// WorkloadFacts describes the release-specific behavior of the workload and Service controllers.
 type WorkloadFacts struct {
-	LogarithmicScaleDown       bool // ages of pods to be removed are compared in powers of two
+	LogarithmicScaleDown       bool // pod ages are compared on a log2 scale when choosing pods to delete
 	PodDeletionCost            bool
-	TerminatingReplicas        bool // status.terminatingReplicas of Deployments and ReplicaSets
-	ScalingToFrom              bool // the event of a resized ReplicaSet says from how many, too
-	ScalingFromTo              bool // and says it first
-	JobReplacementPolicy       bool // podReplacementPolicy is defaulted and honoured
-	JobFinalizers              bool // pods are counted by finalizers; else those that there are count
-	JobReadyPods               bool // status.ready
-	JobFailurePolicy           bool // podFailurePolicy
+	TerminatingReplicas        bool // Deployments and ReplicaSets have status.terminatingReplicas
+	ScalingToFrom              bool // the ScalingReplicaSet Event includes the previous replica count
+	ScalingFromTo              bool // the ScalingReplicaSet Event lists the previous count before the new one
+	JobReplacementPolicy       bool // a Job's podReplacementPolicy is defaulted and honored
+	JobFinalizers              bool // Job pods are tracked with finalizers; if false, only existing pods are counted
+	JobReadyPods               bool // Jobs have status.ready
+	JobFailurePolicy           bool // Jobs support podFailurePolicy
 	JobBackoffLimitPerIndex    bool
-	JobEndsLast                bool // a Job is finished only when its last pod has ended
-	JobSuspendResetsStart      bool // suspending takes startTime off
-	JobTTL                     bool // ttlSecondsAfterFinished
-	CronJobsQueued             bool // a CronJob is looked at when it is due; else all are, each 10 s
-	CronJobScheduledTime       bool // its Jobs say for which time they are
+	JobEndsLast                bool // a Job finishes only after its last pod has terminated
+	JobSuspendResetsStart      bool // suspending a Job clears its startTime
+	JobTTL                     bool // Jobs support ttlSecondsAfterFinished
+	CronJobsQueued             bool // each CronJob is synced when it is due; if false, all are polled every 10s
+	CronJobScheduledTime       bool // a CronJob's Jobs are annotated with their scheduled time
 	StatefulSetMaxUnavailable  bool
 	DaemonSetMaxSurge          bool
-	DaemonSetOldUncounted      bool // an update does not count old pods that are not available against maxUnavailable
-	DaemonSetSurgeMoves        bool // with maxSurge, pods of nodes that should have none go when others are available
-	DaemonSetForgetsEnded      bool // a pod that has ended and is being deleted does not keep its node's place
-	DaemonSetNodeQueue         bool // what a changed node means is asked of its pods, not of its state before
-	StatefulSetPVCPolicy       bool // persistentVolumeClaimRetentionPolicy is defaulted
-	StatefulSetStartOrdinal    bool // spec.ordinals
-	StatefulSetPodIndexLabel   bool // pods are labelled with their ordinal
-	StatefulSetParallelBatches bool // under Parallel pods are made in batches that double, not one after the other
-	StatefulSetAwaitsEnded     bool // the new pod of one that ended is made when the old one is gone
-	StatefulSetRemakesClaims   bool // a pending pod whose claim is gone gets another
-	// StatefulSetReplacesSucceeded: pods that ended well are made anew, too. It depends on the patch release.
+	DaemonSetOldUncounted      bool // a rolling update does not count unavailable old pods against maxUnavailable
+	DaemonSetSurgeMoves        bool // with maxSurge, pods on ineligible nodes are deleted once other pods are available
+	DaemonSetForgetsEnded      bool // a terminal pod that is being deleted does not block its replacement
+	DaemonSetNodeQueue         bool // a node update is evaluated against the node's pods, not against its previous state
+	StatefulSetPVCPolicy       bool // a StatefulSet's persistentVolumeClaimRetentionPolicy is defaulted
+	StatefulSetStartOrdinal    bool // StatefulSets support spec.ordinals
+	StatefulSetPodIndexLabel   bool // StatefulSet pods are labeled with their ordinal
+	StatefulSetParallelBatches bool // the Parallel policy creates pods in doubling batches instead of one at a time
+	StatefulSetAwaitsEnded     bool // a terminal pod is replaced only after its object is gone
+	StatefulSetRemakesClaims   bool // a missing PVC of a pending pod is recreated
+	// StatefulSetReplacesSucceeded means that Succeeded pods are recreated as well as Failed ones. It depends on the
+	// patch release.
 	StatefulSetReplacesSucceeded bool
 	UnhealthyPodEvictionPolicy   bool
-	EvictionIgnoresEnded         bool // a pod that has ended is evicted without asking its budget
-	EvictionIgnoresPending       bool // so is one that is pending or terminating
-	EvictionIgnoresUnready       bool // so is an unready one, while enough others are healthy
-	EvictionSkipsEmptySelector   bool // a budget that selects all pods is not asked
-	EvictionTellsCondition       bool // a refusal may say what the budget's condition does
-	NamespaceConditions          bool // a namespace that is being deleted says what is left
-	OrderedNamespaceDeletion     bool // its pods go before anything else
-	BudgetsAllowUnmanaged        bool // a budget in per cent over pods without a controller has a status
-	EndpointSlices               bool // the controller writes them
-	EndpointSliceTerminating     bool // with pods that terminate, and the conditions serving and terminating
-	EndpointSliceMirroring       bool // somebody makes them of hand-made Endpoints
-	EndpointSliceProxying        bool // kube-proxy reads them
-	SlicesSkipLostNodes          bool // a pod whose Node is gone is left out; else nothing is written for its Service
-	EndpointsDropEnded           bool // a pod that has ended is no endpoint, whatever its restartPolicy
+	EvictionIgnoresEnded         bool // a terminal pod is evicted without checking its PDB
+	EvictionIgnoresPending       bool // a pending or terminating pod is evicted without checking its PDB
+	EvictionIgnoresUnready       bool // an unready pod can be evicted as long as enough other pods are healthy
+	EvictionSkipsEmptySelector   bool // eviction ignores a PDB with an empty selector
+	EvictionTellsCondition       bool // an eviction error may include the message of the PDB's condition
+	NamespaceConditions          bool // a terminating namespace reports its remaining content in conditions
+	OrderedNamespaceDeletion     bool // namespace deletion removes pods before all other objects
+	BudgetsAllowUnmanaged        bool // a percentage-based PDB gets a status even if its pods have no controller
+	EndpointSlices               bool // the EndpointSlice controller is enabled
+	EndpointSliceTerminating     bool // EndpointSlices include terminating pods and the serving and terminating conditions
+	EndpointSliceMirroring       bool // manually created Endpoints are mirrored to EndpointSlices
+	EndpointSliceProxying        bool // kube-proxy reads EndpointSlices
+	SlicesSkipLostNodes          bool // a pod whose Node is gone is skipped; if false, its Service's slices are not updated at all
+	EndpointsDropEnded           bool // a terminal pod is never an endpoint, regardless of its restartPolicy
 	EndpointsTruncated           bool // an Endpoints object has at most 1000 addresses
-	EndpointsManagedByLabel      bool // Endpoints say that the controller made them
-	ProxyTerminatingEndpoints    bool // and falls back to those that terminate
+	EndpointsManagedByLabel      bool // the Endpoints controller labels the objects it manages
+	ProxyTerminatingEndpoints    bool // kube-proxy falls back to terminating endpoints
 	ProxyMinSyncPeriod           time.Duration
-	ProxySyncBurst               bool // the first two writes of rules are not held to that period
+	ProxySyncBurst               bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
 }
 
 func workloadFacts(minor int) WorkloadFacts {
 	return WorkloadFacts{
-		// K:pkg/features/kube_features.go, each
-		DaemonSetMaxSurge: minor >= 22, // DaemonSetUpdateSurge: beta 1.22, GA 1.25
-		// K@1.20, K@1.21, K@1.30, K@1.31, K@1.25, K@1.26:pkg/controller/daemon/update.go
+		// The feature gates named below are from pkg/features/kube_features.go.
+		DaemonSetMaxSurge: minor >= 22, // gate DaemonSetUpdateSurge: beta in v1.22, GA in v1.25
+		// Source: pkg/controller/daemon/update.go in v1.20, v1.21, v1.25, v1.26, v1.30 and v1.31.
 		DaemonSetOldUncounted: 21 <= minor && minor <= 30,
 		DaemonSetSurgeMoves:   minor >= 26,
-		// K@1.27, K@1.28:pkg/controller/daemon/daemon_controller.go
+		// Source: pkg/controller/daemon/daemon_controller.go in v1.27 and v1.28.
 		DaemonSetForgetsEnded: minor >= 28,
-		// K@1.32, K@1.33:pkg/controller/daemon/daemon_controller.go
+		// Source: pkg/controller/daemon/daemon_controller.go in v1.32 and v1.33.
 		DaemonSetNodeQueue:   minor >= 33,
-		LogarithmicScaleDown: minor >= 22, // beta 1.22, GA 1.31
-		PodDeletionCost:      minor >= 22, // beta 1.22
-		TerminatingReplicas:  minor >= 35, // DeploymentReplicaSetTerminatingReplicas: beta on 1.35
-		// K@1.24, K@1.25, K@1.31, K@1.32:pkg/controller/deployment/sync.go
+		LogarithmicScaleDown: minor >= 22, // gate LogarithmicScaleDown: beta in v1.22, GA in v1.31
+		PodDeletionCost:      minor >= 22, // gate PodDeletionCost: beta in v1.22
+		TerminatingReplicas:  minor >= 35, // gate DeploymentReplicaSetTerminatingReplicas: beta and on in v1.35
+		// Source: pkg/controller/deployment/sync.go in v1.24, v1.25, v1.31 and v1.32.
 		ScalingToFrom:             minor >= 25,
 		ScalingFromTo:             minor >= 32,
-		JobReplacementPolicy:      minor >= 29, // JobPodReplacementPolicy: beta 1.29, GA 1.34
-		JobFinalizers:             minor >= 25, // JobTrackingWithFinalizers: off in 1.24, beta on 1.25, GA 1.26
-		JobReadyPods:              minor >= 24, // JobReadyPods: beta 1.24, GA 1.29
-		JobFailurePolicy:          minor >= 26, // JobPodFailurePolicy: beta 1.26, GA 1.31
-		JobBackoffLimitPerIndex:   minor >= 29, // beta 1.29, GA 1.33
-		JobEndsLast:               minor >= 31, // K@1.30, K@1.31:pkg/controller/job
-		JobSuspendResetsStart:     minor >= 36, // MutableSchedulingDirectivesForSuspendedJobs: beta 1.36
-		JobTTL:                    minor >= 21, // TTLAfterFinished: beta 1.21, GA 1.23
-		CronJobsQueued:            minor >= 21, // CronJobControllerV2: alpha 1.20, beta on 1.21
-		CronJobScheduledTime:      minor >= 28, // CronJobsScheduledAnnotation: beta 1.28, GA 1.32
-		StatefulSetMaxUnavailable: minor >= 37, // MaxUnavailableStatefulSet: beta off 1.35, on 1.37
-		StatefulSetPVCPolicy:      minor >= 27, // StatefulSetAutoDeletePVC: beta 1.27, GA 1.32
-		StatefulSetStartOrdinal:   minor >= 27, // StatefulSetStartOrdinal: beta 1.27, GA 1.31
-		StatefulSetPodIndexLabel:  minor >= 28, // PodIndexLabel: beta 1.28, GA 1.32
-		// K@1.27, K@1.28:pkg/controller/statefulset/stateful_set_control.go
+		JobReplacementPolicy:      minor >= 29, // gate JobPodReplacementPolicy: beta in v1.29, GA in v1.34
+		JobFinalizers:             minor >= 25, // gate JobTrackingWithFinalizers: off in v1.24, beta and on in v1.25, GA in v1.26
+		JobReadyPods:              minor >= 24, // gate JobReadyPods: beta in v1.24, GA in v1.29
+		JobFailurePolicy:          minor >= 26, // gate JobPodFailurePolicy: beta in v1.26, GA in v1.31
+		JobBackoffLimitPerIndex:   minor >= 29, // gate JobBackoffLimitPerIndex: beta in v1.29, GA in v1.33
+		JobEndsLast:               minor >= 31, // source: pkg/controller/job in v1.30 and v1.31
+		JobSuspendResetsStart:     minor >= 36, // gate MutableSchedulingDirectivesForSuspendedJobs: beta in v1.36
+		JobTTL:                    minor >= 21, // gate TTLAfterFinished: beta in v1.21, GA in v1.23
+		CronJobsQueued:            minor >= 21, // gate CronJobControllerV2: alpha in v1.20, beta and on in v1.21
+		CronJobScheduledTime:      minor >= 28, // gate CronJobsScheduledAnnotation: beta in v1.28, GA in v1.32
+		StatefulSetMaxUnavailable: minor >= 37, // gate MaxUnavailableStatefulSet: beta but off in v1.35, on in v1.37
+		StatefulSetPVCPolicy:      minor >= 27, // gate StatefulSetAutoDeletePVC: beta in v1.27, GA in v1.32
+		StatefulSetStartOrdinal:   minor >= 27, // gate StatefulSetStartOrdinal: beta in v1.27, GA in v1.31
+		StatefulSetPodIndexLabel:  minor >= 28, // gate PodIndexLabel: beta in v1.28, GA in v1.32
+		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.27 and v1.28.
 		StatefulSetParallelBatches: minor >= 28,
-		// K@1.26, K@1.27:pkg/controller/statefulset/stateful_set_control.go
+		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.26 and v1.27.
 		StatefulSetRemakesClaims: minor >= 27,
-		// K@1.30, K@1.31:pkg/controller/statefulset/stateful_set_control.go
+		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.30 and v1.31.
 		StatefulSetAwaitsEnded: minor >= 31,
-		// K@1.12, K@1.13:pkg/registry/core/pod/storage/eviction.go
+		// Source: pkg/registry/core/pod/storage/eviction.go in v1.12 and v1.13.
 		EvictionIgnoresEnded: minor >= 13,
-		// K@1.18, K@1.19, K@1.20, K@1.27, K@1.28, K@1.34, K@1.35:pkg/registry/core/pod/storage/eviction.go
+		// Source: pkg/registry/core/pod/storage/eviction.go in v1.18 to v1.20, v1.27, v1.28, v1.34 and v1.35.
 		EvictionIgnoresPending:     minor >= 19,
 		EvictionIgnoresUnready:     minor >= 20,
 		EvictionSkipsEmptySelector: minor <= 27,
 		EvictionTellsCondition:     minor >= 35,
-		// K@1.15, K@1.16:pkg/controller/namespace/deletion
+		// Source: pkg/controller/namespace/deletion in v1.15 and v1.16.
 		NamespaceConditions: minor >= 16,
-		// K:pkg/features/kube_features.go OrderedNamespaceDeletion: on by default in 1.33, GA 1.34
+		// Feature gate OrderedNamespaceDeletion: on by default in v1.33, GA in v1.34 (pkg/features/kube_features.go).
 		OrderedNamespaceDeletion: minor >= 33,
-		// K@1.20, K@1.24:pkg/controller/disruption/disruption.go; CHANGELOG-1.22
+		// Sources: pkg/controller/disruption/disruption.go in v1.20 and v1.24, and CHANGELOG-1.22.
 		BudgetsAllowUnmanaged:      minor >= 22,
-		UnhealthyPodEvictionPolicy: minor >= 27, // PDBUnhealthyPodEvictionPolicy: beta 1.27, GA 1.31
-		EndpointSlices:             minor >= 18, // EndpointSlice: beta off 1.17, on 1.18, GA 1.21
-		EndpointSliceTerminating:   minor >= 22, // EndpointSliceTerminatingCondition: beta on 1.22, GA 1.26
-		// K@1.18, K@1.19:cmd/kube-controller-manager/app/controllermanager.go
+		UnhealthyPodEvictionPolicy: minor >= 27, // gate PDBUnhealthyPodEvictionPolicy: beta in v1.27, GA in v1.31
+		EndpointSlices:             minor >= 18, // gate EndpointSlice: beta but off in v1.17, on in v1.18, GA in v1.21
+		EndpointSliceTerminating:   minor >= 22, // gate EndpointSliceTerminatingCondition: beta and on in v1.22, GA in v1.26
+		// Source: cmd/kube-controller-manager/app/controllermanager.go in v1.18 and v1.19.
 		EndpointSliceMirroring: minor >= 19,
-		EndpointSliceProxying:  minor >= 19, // beta on 1.19, GA 1.22
-		// K@1.24, K@1.25:pkg/controller/endpointslice/reconciler.go, pkg/controller/util/endpoint/controller_utils.go
+		EndpointSliceProxying:  minor >= 19, // gate EndpointSliceProxying: beta and on in v1.19, GA in v1.22
+		// Source: pkg/controller/endpointslice/reconciler.go and pkg/controller/util/endpoint/controller_utils.go in v1.24
+		// and v1.25.
 		SlicesSkipLostNodes: minor >= 25,
 		EndpointsDropEnded:  minor >= 25,
-		// K@1.20, K@1.22, K@1.31, K@1.33:pkg/controller/endpoint/endpoints_controller.go
+		// Source: pkg/controller/endpoint/endpoints_controller.go in v1.20, v1.22, v1.31 and v1.33.
 		EndpointsTruncated:        minor >= 22,
 		EndpointsManagedByLabel:   minor >= 33,
-		ProxyTerminatingEndpoints: minor >= 26, // beta 1.26, GA 1.28
-		// K:pkg/proxy/apis/config/v1alpha1/defaults.go; pkg/util/async up to 1.33, pkg/proxy/runner from 1.34
+		ProxyTerminatingEndpoints: minor >= 26, // gate ProxyTerminatingEndpoints: beta in v1.26, GA in v1.28
+		// Sources: pkg/proxy/apis/config/v1alpha1/defaults.go; pkg/util/async up to v1.33 and pkg/proxy/runner from v1.34.
 		ProxyMinSyncPeriod: since(minor, 0, at(19, time.Second)),
 		ProxySyncBurst:     minor <= 33,
 	}
 }
 
-// KubectlFacts are about kubectl, drain above all.
+// KubectlFacts describes the release-specific behavior of kubectl, mostly of kubectl drain.
 type KubectlFacts struct {
-	DeleteEmptyDirData  bool // --delete-emptydir-data
-	DeleteLocalData     bool // --delete-local-data
-	DisableEviction     bool // --disable-eviction and --skip-wait-for-delete-timeout
-	DrainGoesOn         bool // with the next node after one has failed
-	DeletedFromText     bool // pod "x" deleted from default namespace
-	RunMakesDeployments bool // `kubectl run` without --restart makes a Deployment
+	DeleteEmptyDirData  bool // kubectl drain has --delete-emptydir-data
+	DeleteLocalData     bool // kubectl drain has --delete-local-data
+	DisableEviction     bool // kubectl drain has --disable-eviction and --skip-wait-for-delete-timeout
+	DrainGoesOn         bool // kubectl drain continues with the next node after a failure
+	DeletedFromText     bool // kubectl delete prints the namespace: pod "x" deleted from default namespace
+	RunMakesDeployments bool // `kubectl run` without --restart creates a Deployment
 }
 
 func kubectlFacts(minor int) KubectlFacts {
 	return KubectlFacts{
-		// kubectl v0.19.0, 0.20.0, 0.30.0, 0.31.0:pkg/cmd/drain/drain.go
+		// Source: pkg/cmd/drain/drain.go in kubectl v0.19.0, v0.20.0, v0.30.0 and v0.31.0.
 		DeleteEmptyDirData: minor >= 20,
 		DeleteLocalData:    minor <= 30,
-		// kubectl v0.17.0, 0.18.0:pkg/cmd/drain/drain.go
+		// Source: pkg/cmd/drain/drain.go in kubectl v0.17.0 and v0.18.0.
 		DisableEviction: minor >= 18,
-		// kubectl v0.22.0, 0.23.0:pkg/cmd/drain/drain.go
+		// Source: pkg/cmd/drain/drain.go in kubectl v0.22.0 and v0.23.0.
 		DrainGoesOn: minor >= 23,
-		// kubectl v0.33.0, v0.34.0:pkg/cmd/delete/delete.go
+		// Source: pkg/cmd/delete/delete.go in kubectl v0.33.0 and v0.34.0.
 		DeletedFromText: minor >= 34,
-		// CHANGELOG-1.18: kubectl run creates pods only
+		// Since v1.18, kubectl run creates only pods (CHANGELOG-1.18).
 		RunMakesDeployments: minor <= 17,
 	}
 }
 
-// Flag is a flag that not all releases have.
+// VersionedFlag is a command-line flag that exists only in some releases.
 type Flag struct {
 	Component, Name string
-	First, Last     int // minors; 0 is no bound
+	First, Last     int // first and last minor release with the flag; 0 means unbounded
 }
 
-// flags lists flags that came or went between 1.11 and 1.37 and that people use; others are taken to be there always.
+// versionedFlags lists the commonly used flags that were added or removed between v1.11 and v1.37. All other flags are
+// assumed to exist in every release.
 var flags = [...]Flag{
-	{"kube-controller-manager", "pod-eviction-timeout", 0, 26},          // K@1.26, K@1.27
-	{"kube-controller-manager", "enable-taint-manager", 0, 26},          // K@1.26, K@1.27
-	{"kube-controller-manager", "port", 0, 23},                          // CHANGELOG-1.24
-	{"kube-controller-manager", "address", 0, 23},                       // CHANGELOG-1.24
-	{"kube-scheduler", "port", 0, 23},                                   // CHANGELOG-1.24
-	{"kube-scheduler", "address", 0, 23},                                // CHANGELOG-1.24
-	{"kube-controller-manager", "leader-elect-resource-name", 16, 0},    // K@1.15, K@1.16: and -namespace
-	{"kube-scheduler", "leader-elect-resource-name", 16, 0},             // K@1.15, K@1.16: and -namespace
-	{"kube-scheduler", "lock-object-name", 0, 27},                       // K@1.27, K@1.28: and -namespace
-	{"kube-scheduler", "pod-max-in-unschedulable-pods-duration", 24, 0}, // K@1.24
-	{"kube-apiserver", "insecure-port", 0, 23},                          // CHANGELOG-1.24
-	{"kube-apiserver", "insecure-bind-address", 0, 23},                  // CHANGELOG-1.24
-	{"kube-apiserver", "shutdown-delay-duration", 15, 0},                // CHANGELOG-1.15
-	{"kube-apiserver", "livez-grace-period", 16, 0},                     // CHANGELOG-1.16
-	{"kubelet", "network-plugin", 0, 23},                                // CHANGELOG-1.24: dockershim
-	{"kubelet", "container-runtime", 0, 26},                             // CHANGELOG-1.27
-	{"kubectl drain", "delete-local-data", 0, 30},                       // kubectl v0.30.0, v0.31.0
-	{"kubectl drain", "delete-emptydir-data", 20, 0},                    // kubectl v0.19.0, v0.20.0
-	{"kubectl drain", "disable-eviction", 18, 0},                        // kubectl v0.17.0, v0.18.0
-	{"kubectl drain", "skip-wait-for-delete-timeout", 18, 0},            // kubectl v0.17.0, v0.18.0
-	{"kubectl drain", "chunk-size", 23, 0},                              // kubectl v0.23.0
+	{"kube-controller-manager", "pod-eviction-timeout", 0, 26},          // source: Kubernetes v1.26 and v1.27
+	{"kube-controller-manager", "enable-taint-manager", 0, 26},          // source: Kubernetes v1.26 and v1.27
+	{"kube-controller-manager", "port", 0, 23},                          // source: CHANGELOG-1.24
+	{"kube-controller-manager", "address", 0, 23},                       // source: CHANGELOG-1.24
+	{"kube-scheduler", "port", 0, 23},                                   // source: CHANGELOG-1.24
+	{"kube-scheduler", "address", 0, 23},                                // source: CHANGELOG-1.24
+	{"kube-controller-manager", "leader-elect-resource-name", 16, 0},    // likewise --leader-elect-resource-namespace (v1.15, v1.16 source)
+	{"kube-scheduler", "leader-elect-resource-name", 16, 0},             // likewise --leader-elect-resource-namespace (v1.15, v1.16 source)
+	{"kube-scheduler", "lock-object-name", 0, 27},                       // likewise --lock-object-namespace (v1.27, v1.28 source)
+	{"kube-scheduler", "pod-max-in-unschedulable-pods-duration", 24, 0}, // source: Kubernetes v1.24
+	{"kube-apiserver", "insecure-port", 0, 23},                          // source: CHANGELOG-1.24
+	{"kube-apiserver", "insecure-bind-address", 0, 23},                  // source: CHANGELOG-1.24
+	{"kube-apiserver", "shutdown-delay-duration", 15, 0},                // source: CHANGELOG-1.15
+	{"kube-apiserver", "livez-grace-period", 16, 0},                     // source: CHANGELOG-1.16
+	{"kubelet", "network-plugin", 0, 23},                                // removed with dockershim (CHANGELOG-1.24)
+	{"kubelet", "container-runtime", 0, 26},                             // source: CHANGELOG-1.27
+	{"kubectl drain", "delete-local-data", 0, 30},                       // source: kubectl v0.30.0 and v0.31.0
+	{"kubectl drain", "delete-emptydir-data", 20, 0},                    // source: kubectl v0.19.0 and v0.20.0
+	{"kubectl drain", "disable-eviction", 18, 0},                        // source: kubectl v0.17.0 and v0.18.0
+	{"kubectl drain", "skip-wait-for-delete-timeout", 18, 0},            // source: kubectl v0.17.0 and v0.18.0
+	{"kubectl drain", "chunk-size", 23, 0},                              // source: kubectl v0.23.0
 }
 
-// VersionedFlags returns the flags that not all releases have.
+// VersionedFlags returns the flags that exist only in some releases.
 func VersionedFlags() []Flag { return slices.Clone(flags[:]) }
 
-// HasFlag reports whether the release's component has a flag, as far as releases differ: true for a flag that the table
-// does not know.
+// HasFlag reports whether a component has the named flag in this release. It returns true for any flag that is not
+// listed in versionedFlags.
 func (r *Release) HasFlag(component, name string) bool {
 	for _, f := range flags {
 		if f.Component == component && f.Name == name {

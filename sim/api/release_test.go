@@ -9,7 +9,7 @@ import (
 )
 
 func TestReleasesAreReadAsUsersWriteThem(t *testing.T) {
-	for text, want := range map[string]string{ // any order: each is checked alone
+	for text, want := range map[string]string{ // any order: each case is checked independently
 		"v1.36": "v1.36.0", "1.36": "v1.36.0", "v1.36.2": "v1.36.2", "1.11": "v1.11.0", "v1.37.0": "v1.37.0",
 	} {
 		r, err := ParseRelease(text)

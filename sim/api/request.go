@@ -14,15 +14,15 @@ import (
 	"ksim/sim"
 )
 
-// Object is any API object: a typed one of k8s.io/api, or *unstructured.Unstructured for kinds that are only stored.
-// An object that came from the API or a cache is shared and must not be changed: DeepCopyObject or Copy it first.
+// Object is any API object: either a type from k8s.io/api or, for kinds without a Go type, *unstructured.Unstructured.
+// Objects obtained from the API or a cache are shared; call DeepCopyObject or Copy before modifying one.
 type Object interface {
 	runtime.Object
 	metav1.Object
 }
 
-// Copy returns a copy of an object whose first level, as the fields of its metadata, may be changed: what lies
-// below may be shared with the object.
+// Copy returns a copy of obj whose top-level fields, including those of its metadata, can be reassigned. Nested maps,
+// slices and pointers may still be shared with obj.
 func Copy(obj Object) Object {
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -38,7 +38,7 @@ func Copy(obj Object) Object {
 	return obj.DeepCopyObject().(Object)
 }
 
-// Verb is what a request does, with the names that RBAC uses (apiserver pkg/endpoints/request/requestinfo.go, v0.36).
+// Verb is a request verb, named as in RBAC (apiserver pkg/endpoints/request/requestinfo.go, v0.36).
 type Verb string
 
 // The verbs of the API.
@@ -53,39 +53,40 @@ const (
 	DeleteCollection Verb = "deletecollection"
 )
 
-// Request is one request to an API server: what a URL, a method, query parameters and a body say over HTTP.
-// It belongs to the receiver once sent.
+// Request is a request to an API server. It carries what the URL, method, query parameters and body would carry over
+// HTTP. Once it is sent, the receiver owns it.
 type Request struct {
 	Verb        Verb
-	Resource    *Resource // nil: Path is a non-resource URL
-	View        *View     // the client's version if it is not the stored one; Object is in the stored one anyway
-	Subresource string    // "", status, binding, eviction, scale
+	Resource    *Resource // nil for a non-resource URL, which is given in Path
+	View        *View     // the client's API version, if not the storage version; Object always uses the storage version
+	Subresource string    // "" for the main resource, or a subresource such as status, binding, eviction or scale
 	Namespace   string
 	Name        string
-	// /livez, /readyz, /healthz, /version ...; of a pod's log and exec: the container and its options, c?tailLines=5.
+	// Path is a non-resource URL such as /livez, /readyz, /healthz or /version. For the log and exec subresources of a
+	// pod, it holds the container name and options, as in "c?tailLines=5".
 	Path   string
-	Accept string // the header, for a path whose answer has several forms
+	Accept string // the Accept header, for paths that offer several response formats
 
-	Object    Object // body of create and update, also of binding and eviction
+	Object    Object // request body of a create or update, including a binding or eviction
 	Patch     []byte
 	PatchType types.PatchType
 
-	LabelSelector        labels.Selector // nil: everything
-	FieldSelector        fields.Selector // nil: everything
-	ResourceVersion      string          // "" most recent (linearizable), "0" any (watch cache), else at least / exact
+	LabelSelector        labels.Selector // nil matches every object
+	FieldSelector        fields.Selector // nil matches every object
+	ResourceVersion      string          // "" for the latest (linearizable), "0" for any (watch cache), otherwise a minimum or exact version
 	ResourceVersionMatch metav1.ResourceVersionMatch
 	Limit                int64
 	Continue             string
 	AllowWatchBookmarks  bool
-	TimeoutSeconds       int64 // of a watch
-	// Of a watch: it begins with the objects that exist, and a bookmark that ends them. Of a list: it stands for that
-	// beginning, and may take as long as a watch.
+	TimeoutSeconds       int64 // server-side timeout of a watch
+	// SendInitialEvents makes a watch start with the existing objects, followed by a bookmark. On a list, it marks the
+	// request as standing in for that initial phase, so it may take as long as a watch.
 	SendInitialEvents bool
-	SkipInitialEvents bool // of a watch without a resourceVersion: it begins with the next change
-	Table             bool // the answer, or each event, has a table of its objects
+	SkipInitialEvents bool // a watch without a resourceVersion starts at the next change
+	Table             bool // requests a metav1.Table in the response or in each watch event
 
-	// Streams is set for a pod's log, exec, attach and portforward if messages go to and from the kubelet until the
-	// answer comes.
+	// Streams is set for pod log, exec, attach and portforward requests that exchange messages with the kubelet until the
+	// response arrives.
 	Streams bool
 
 	GracePeriodSeconds *int64
@@ -93,30 +94,29 @@ type Request struct {
 	PropagationPolicy  *metav1.DeletionPropagation
 	DryRun             bool
 	FieldManager       string
-	Force              bool   // of an apply patch: take fields from their owners
-	Managed            bool   // the client sees managedFields: answers have them, and what it writes is tracked
-	FieldValidation    string // Warn: say of a patch which fields are unknown; "": nobody wants to know
+	Force              bool   // a server-side apply takes ownership of conflicting fields
+	Managed            bool   // responses include managedFields, and the client's writes are tracked in them
+	FieldValidation    string // "Warn" reports unknown fields in a patch; "" ignores them
 
-	User      string         // the authenticated user: system:node:worker-1, kubernetes-admin
-	Groups    []string       // of the user, by the organisations in his certificate
-	Token     string         // that says who the user is, whatever User says; "": there is none
-	UserAgent string         // kubectl/v1.36.0, kube-scheduler/v1.36.0
-	Machine   string         // that the client runs on, for the trace
-	As        *Impersonation // whom the user wants to be taken for; nil: himself
-	Authority string         // who must have signed the server's certificate; "": the client does not look
-	Expires   int64          // when the certificate that says who the user is does, in Unix seconds; 0: never
-	Within    time.Duration  // the client's own deadline; 0 none
+	User      string         // the authenticated user, such as system:node:worker-1 or kubernetes-admin
+	Groups    []string       // the user's groups, taken from the organizations in the client certificate
+	Token     string         // bearer token; if set, it determines the identity instead of User
+	UserAgent string         // for example kubectl/v1.36.0 or kube-scheduler/v1.36.0
+	Machine   string         // the machine that the client runs on, recorded in the trace
+	As        *Impersonation // the identity to impersonate, or nil
+	Authority string         // the CA that must have signed the server's certificate; "" skips verification
+	Expires   int64          // expiry of the client certificate in Unix seconds; 0 means never
+	Within    time.Duration  // client-side timeout; 0 means none
 
-	// Outside is set for a real client. The server then begins a watch with a Response, which stands for the headers,
-	// and sends all warnings.
+	// External is set for requests from a real client outside the simulation. The server then starts a watch with a
+	// Response, which stands in for the HTTP headers, and sends all warnings.
 	Outside bool
-	// Discover asks what the server serves: the answer has Release and Custom. With a Path, the user must be allowed to
-	// get that path.
+	// Discover requests API discovery data, returned in Response.Release and Response.Custom. If Path is set, the user
+	// must be authorized to get that path.
 	Discover bool
 }
 
-// Impersonation is somebody whose rights a request is held to instead of its user's (the headers that begin with
-// Impersonate-).
+// Impersonation is the identity that a request is authorized as in place of its own user (the Impersonate-* headers).
 type Impersonation struct {
 	User   string
 	Groups []string
@@ -124,43 +124,44 @@ type Impersonation struct {
 	Extra  map[string][]string
 }
 
-// HTTPPath makes it a hardware.HTTPGet.
+// HTTPPath implements hardware.HTTPGet.
 func (r *Request) HTTPPath() string { return r.Path }
 
-// Response is the answer to a Request that succeeded; a failure is an error, mostly a *errors.StatusError of
-// apimachinery.
+// Response is the result of a successful Request. Failures are returned as errors, usually apimachinery's
+// *errors.StatusError.
 type Response struct {
-	Object          Object        // the object, for verbs on one
-	Items           []Object      // of a list
-	Table           *metav1.Table // of the object or the items, if it was asked for
-	ResourceVersion string        // of a list
+	Object          Object        // the result of a request for a single object
+	Items           []Object      // the result of a list
+	Table           *metav1.Table // the object or items as a table, if Request.Table was set
+	ResourceVersion string        // the resourceVersion of a list
 	Continue        string
 	RemainingItems  *int64
-	Status          int    // HTTP status
-	Body            string // of non-resource paths
-	ContentType     string // of Body; "": plain text
+	Status          int    // HTTP status code
+	Body            string // response body for non-resource paths
+	ContentType     string // content type of Body; "" means plain text
 	Warnings        []string
-	// Release is that of the API server that answered. It stands for what a client has by discovery: which types there
-	// are, and in which versions.
+	// Release is the release of the responding API server. It stands in for discovery data: which types are served, and
+	// in which versions.
 	Release *Release
-	// Custom answers Discover: every served version of every custom resource. Syncing: the server has not been able to
-	// read their definitions yet.
+	// In response to Request.Discover, Custom lists every served version of every custom resource. Syncing is true if the
+	// server has not yet been able to read the CRDs.
 	Custom  []*Resource
 	Syncing bool
-	// Stored answers a real client's /metrics: the number of objects in each watch cache, by names such as jobs.batch.
+	// ObjectCounts holds the number of objects in each watch cache, keyed by names such as jobs.batch. It is set for
+	// /metrics requests from external clients.
 	Stored map[string]int
 }
 
-// HTTPStatus makes it a hardware.HTTPAnswer.
+// HTTPStatus implements hardware.HTTPAnswer.
 func (r *Response) HTTPStatus() (status int, body string) { return r.Status, r.Body }
 
 // WatchEvent is one event of a watch.
 type WatchEvent struct {
 	Type   EventType
-	Object Object // Added, Modified, Deleted (its last state), Bookmark (only its resourceVersion counts)
-	Err    error  // of type Error: a *errors.StatusError, as 410 Gone
+	Object Object // for Deleted, the object's last state; for Bookmark, only the resourceVersion is meaningful
+	Err    error  // set for Error events: a *errors.StatusError such as 410 Gone
 	Cause  sim.EventID
-	Table  *metav1.Table // of the object, if it was asked for; that of a bookmark has no row
+	Table  *metav1.Table // the object as a table, if requested; a bookmark's table has no rows
 }
 
 // EventType is the type of a WatchEvent.
@@ -175,19 +176,20 @@ const (
 	Error    EventType = "ERROR"
 )
 
-// Client sends requests to an API server. Each component has its own, with its own connection, as its kubeconfig says.
+// Client sends requests to an API server. Each component has its own client and connection, configured by its
+// kubeconfig.
 type Client interface {
-	// Do sends a request and waits for its answer. Errors: *errors.StatusError from the server; else what the
-	// connection met (hardware.ErrRefused, ErrReset, ErrConnectionLost, sim.ErrTimeout).
+	// Do sends a request and waits for the response. It returns a *errors.StatusError from the server or a transport
+	// error (hardware.ErrRefused, ErrReset, ErrConnectionLost, sim.ErrTimeout).
 	Do(p *sim.Proc, r *Request) (*Response, error)
-	// Start is Do for callbacks: done runs in the client's scope.
+	// Start is the asynchronous form of Do. It calls done in the client's scope.
 	Start(r *Request, done func(*Response, error))
-	// Watch opens a watch: on is called in the client's scope for each event, ended once, with nil for a regular end
-	// (the server's time-out) or what broke it; both never before Watch has returned.
+	// Watch opens a watch. It calls on in the client's scope for each event, and calls ended once, with nil if the server
+	// timed the watch out normally or with the error that broke it. Neither callback runs before Watch returns.
 	Watch(r *Request, on func(WatchEvent), ended func(error)) Cancel
-	// Scope is the lifetime that the client's callbacks run in.
+	// Scope returns the scope in which the client's callbacks run.
 	Scope() *sim.Scope
 }
 
-// Cancel gives a watch up; nothing of it is called afterwards.
+// Cancel stops a watch. None of the watch's callbacks run afterward.
 type Cancel func()

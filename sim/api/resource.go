@@ -12,35 +12,35 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// Resource describes one resource of the API: its names, where it is stored and how its objects are made.
-// Resources are made once, at start-up, and never change.
+// Resource describes an API resource: its names, its etcd key prefix and how to construct its objects. A Resource is
+// immutable once created.
 type Resource struct {
 	GVK        schema.GroupVersionKind
-	Plural     string // pods
-	Singular   string // pod
+	Plural     string // plural name, such as "pods"
+	Singular   string // singular name, such as "pod"
 	ShortNames []string
-	Categories []string // all: what `kubectl get all` lists
+	Categories []string // categories such as "all", which `kubectl get all` lists
 	Namespaced bool
-	Prefix     string        // of its keys in etcd, with the slash at the end: /registry/pods/
-	New        func() Object // an empty object
-	Sub        []string      // subresources: status, scale, binding, eviction
-	Modelled   bool          // false: stored and listed, but nothing in the cluster acts on it
-	Review     bool          // nothing is stored: what is created is a question, and comes back with its answer
-	Rare       bool          // API servers keep no watch cache of it, and no client of etcd before somebody asks
+	Prefix     string        // etcd key prefix with a trailing slash, such as /registry/pods/
+	New        func() Object // returns an empty object
+	Sub        []string      // names such as status, scale, binding and eviction
+	Modelled   bool          // if false, objects are stored and listed, but no component acts on them
+	Review     bool          // a create request stores nothing and returns the object with the review result
+	Rare       bool          // API servers keep no watch cache for the resource and create its etcd client on first use
 
-	// Of a custom resource: its definition, and the version that the resource is of.
+	// Definition and Version are set for a custom resource: its CRD, and the version that this Resource represents.
 	Definition *crd.Definition
 	Version    *crd.Version
 
-	zero     Object // an empty object, for its type
-	spec     int    // the place of the type's field Spec; 0: it has none
-	status   int    // likewise
+	zero     Object // an empty object, used only for its type
+	spec     int    // index of the Spec field in the Go struct; 0 if there is none
+	status   int    // index of the Status field in the Go struct; 0 if there is none
 	typeMeta metav1.TypeMeta
-	envelope []byte // what the stored bytes of its objects begin with
+	envelope []byte // the bytes that precede the protobuf message in every stored value
 }
 
-// Key returns the etcd key of an object (kube-apiserver's storage keys: /registry/pods/default/web-1,
-// /registry/minions/worker-1).
+// Key returns the etcd key under which kube-apiserver stores an object, such as /registry/pods/default/web-1 or
+// /registry/minions/worker-1.
 func (r *Resource) Key(namespace, name string) string {
 	if r.Namespaced {
 		return r.Prefix + namespace + "/" + name
@@ -60,21 +60,21 @@ func (r *Resource) AppendKey(b []byte, namespace, name string) []byte {
 	return append(b, name...)
 }
 
-// GroupResource names the resource as errors do: pods, deployments.apps.
+// GroupResource returns the group and plural name used in API errors, such as pods or deployments.apps.
 func (r *Resource) GroupResource() schema.GroupResource {
 	return schema.GroupResource{Group: r.GVK.Group, Resource: r.Plural}
 }
 
-// HasSub reports whether the resource has that subresource; "" is the resource itself.
+// HasSubresource reports whether the resource has the named subresource. "" denotes the resource itself.
 func (r *Resource) HasSub(subresource string) bool {
 	return subresource == "" || slices.Contains(r.Sub, subresource)
 }
 
-// String names the resource with its group: pods, deployments.apps.
+// String returns the group-qualified name, such as pods or deployments.apps.
 func (r *Resource) String() string { return r.GroupResource().String() }
 
-// Note says of a resource that is only stored what a real cluster would do with its objects and nothing here does;
-// "" for one that something acts on.
+// Limitation explains which real-cluster behavior ksim omits for a resource that it only stores. It returns "" for
+// modeled resources.
 func (r *Resource) Note() string {
 	if r.Modelled {
 		return ""
@@ -108,7 +108,8 @@ func (r *Resource) Note() string {
 	return "nothing acts on it"
 }
 
-// withoutOperator says what is missing for a custom resource with that name; "": ksim imitates its operator.
+// missingOperatorNote describes what is missing for the named custom object because its operator does not run. It
+// returns "" if ksim simulates the operator.
 func (r *Resource) withoutOperator(name string) string {
 	switch missing := r.Definition.Missing(name); missing {
 	case "-":
@@ -120,7 +121,8 @@ func (r *Resource) withoutOperator(name string) string {
 	}
 }
 
-// WarningOf is Warning for one object: it also names what ksim leaves out of webhooks and of custom resources.
+// WarningOf is like Warning for a specific object. It also covers the webhook and custom resource behavior that ksim
+// omits.
 func (r *Resource) WarningOf(obj Object) string {
 	var conditional []string
 	switch o := obj.(type) {
@@ -154,8 +156,8 @@ func (r *Resource) WarningOf(obj Object) string {
 	return warning
 }
 
-// Warning is what API servers say to who creates an object that a real cluster would act on and nothing here does; ""
-// for all others, also for those that are only data, as classes are.
+// Warning returns the warning sent to a client that creates an object which a real cluster would act on but ksim does
+// not. It returns "" for all other resources, including pure data such as IngressClasses.
 func (r *Resource) Warning() string {
 	switch r {
 	case IngressClasses, RuntimeClasses, PodTemplates, CSIDrivers, CSINodes, CSIStorageCapacities,

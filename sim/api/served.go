@@ -18,17 +18,17 @@ import (
 	"ksim/sim/api/fields"
 )
 
-// serving is a version that some releases serve a resource in by default. A version that is not listed is the one that
-// ksim stores the resource in, and is served by every release.
+// servedVersion is an API version in which a range of releases serves some resources by default. If a resource's
+// storage version has no entry, every release serves it.
 type serving struct {
 	apiVersion  string
-	first, last int // minors; 0: no bound
+	first, last int // first and last minor release that serve the version; 0 means unbounded
 	resources   []*Resource
 }
 
-// servings: pkg/master/master.go, pkg/controlplane/instance.go (DefaultAPIResourceConfigSource) and
-// pkg/registry/*/rest/storage_*.go, v1.11 to v1.37; kubernetes.io/docs/reference/using-api/deprecation-guide. The
-// newest version of a resource comes first.
+// servedVersions lists the API versions of each resource, newest first. Sources: pkg/master/master.go,
+// pkg/controlplane/instance.go (DefaultAPIResourceConfigSource) and pkg/registry/*/rest/storage_*.go, v1.11 to v1.37;
+// kubernetes.io/docs/reference/using-api/deprecation-guide.
 var servings = [...]serving{
 	{"v1", 0, 0, list(Events)},
 	{"events.k8s.io/v1", 19, 0, list(Events)},
@@ -94,28 +94,28 @@ var servings = [...]serving{
 
 func list(resources ...*Resource) []*Resource { return resources }
 
-// Mapping is a kind in a version, as a manifest names it, and the resource that it means.
+// Mapping associates the apiVersion and kind of a manifest with a resource.
 type Mapping struct {
 	Resource *Resource
-	GVK      schema.GroupVersionKind // as written
+	GVK      schema.GroupVersionKind // the group, version and kind as written in the manifest
 	minor    int
 }
 
-// Decoded is an object that was read from what somebody wrote.
+// Decoded is the result of decoding a user-supplied manifest or request body.
 type Decoded struct {
 	Object Object
-	// Unknown are the problems of a strict decoder: fields that are unknown or there twice.
+	// Unknown holds the strict decoding errors: unknown and duplicate fields.
 	Unknown []error
-	// Findings are fields that the release does not know or drops, and fields that have no effect in a simulation.
+	// Findings lists the fields that the release does not know or drops, and those that have no effect in a simulation.
 	Findings []fields.Finding
 }
 
-// stored reports whether the version is the one that ksim stores the resource in.
+// isStorageVersion reports whether ksim stores r in this API version.
 func (s serving) stored(r *Resource) bool { return s.apiVersion == r.typeMeta.APIVersion }
 
 func (s serving) in(minor int) bool { return s.first <= minor && (s.last == 0 || minor <= s.last) }
 
-// Mapping returns what a kind in a version means in this release; nil: no matches for that kind.
+// Mapping returns the mapping for gvk in this release, or nil if the release does not serve it.
 func (r *Release) Mapping(gvk schema.GroupVersionKind) *Mapping {
 	for _, resource := range mapped {
 		if resource.GVK.Kind == gvk.Kind && slices.Contains(r.Versions(resource), gvk.GroupVersion().String()) {
@@ -125,7 +125,7 @@ func (r *Release) Mapping(gvk schema.GroupVersionKind) *Mapping {
 	return nil
 }
 
-// CustomMapping returns what a kind in a version means where custom resources are served; nil: it is none of them.
+// CustomMapping returns the mapping for gvk among the given custom resources, or nil if none of them serves it.
 func (r *Release) CustomMapping(custom []*Resource, gvk schema.GroupVersionKind) *Mapping {
 	for _, c := range custom {
 		if c.GVK.Group != gvk.Group || c.GVK.Kind != gvk.Kind {
@@ -138,7 +138,7 @@ func (r *Release) CustomMapping(custom []*Resource, gvk schema.GroupVersionKind)
 	return nil
 }
 
-// ResourceByGVK returns the resource of a kind in a version that this release serves; nil: no matches for that kind.
+// ResourceByGVK returns the resource for gvk, or nil if this release does not serve that kind and version.
 func (r *Release) ResourceByGVK(gvk schema.GroupVersionKind) *Resource {
 	if m := r.Mapping(gvk); m != nil {
 		return m.Resource
@@ -146,10 +146,11 @@ func (r *Release) ResourceByGVK(gvk schema.GroupVersionKind) *Resource {
 	return nil
 }
 
-// Versions returns the versions that this release serves a resource in, the newest first; none: it does not know it.
+// Versions returns the API versions in which this release serves a resource, newest first. The result is empty if the
+// release does not serve the resource.
 func (r *Release) Versions(resource *Resource) []string {
 	var versions []string
-	listed := false // the stored version
+	listed := false // whether the storage version has an entry in servedVersions
 	for _, s := range servings {
 		if !slices.Contains(s.resources, resource) {
 			continue
@@ -165,10 +166,10 @@ func (r *Release) Versions(resource *Resource) []string {
 	return versions
 }
 
-// Serves reports whether the release knows a resource at all.
+// Serves reports whether the release serves the resource in any version.
 func (r *Release) Serves(resource *Resource) bool { return len(r.Versions(resource)) > 0 }
 
-// Resources returns what the release knows, in the order of the API's groups.
+// Resources returns the resources that the release serves, ordered by API group.
 func (r *Release) Resources() []*Resource {
 	var known []*Resource
 	for _, resource := range resources {
@@ -179,7 +180,7 @@ func (r *Release) Resources() []*Resource {
 	return known
 }
 
-// Kinds returns the kinds that the release serves, each with its newest version, in the order of the API's groups.
+// Kinds returns the kinds that the release serves, each in its newest version, ordered by API group.
 func (r *Release) Kinds() []schema.GroupVersionKind {
 	var kinds []schema.GroupVersionKind
 	for _, resource := range resources {
@@ -190,8 +191,8 @@ func (r *Release) Kinds() []schema.GroupVersionKind {
 	return kinds
 }
 
-// Since returns the first minor that ksim knows and that serves a version of a kind, and the last, 0 if the newest
-// does; ok is false for what no release serves.
+// ServedRange returns the first and last supported minor release that serve gvk. last is 0 if the newest release still
+// serves it, and ok is false if no release does.
 func Since(gvk schema.GroupVersionKind) (first, last int, ok bool) {
 	for minor := OldestMinor; minor <= NewestMinor; minor++ {
 		if ReleaseOf(minor).Mapping(gvk) == nil {
@@ -208,7 +209,8 @@ func Since(gvk schema.GroupVersionKind) (first, last int, ok bool) {
 	return first, last, ok
 }
 
-// inGroup returns the resource of this release that is called so in that group: deployments.extensions.
+// resourceInGroup returns the resource that this release serves under the given name and group, such as
+// deployments.extensions, or nil.
 func (r *Release) inGroup(name, group string) *Resource {
 	for _, s := range servings {
 		if g, _, _ := strings.Cut(s.apiVersion, "/"); g != group || !s.in(r.Minor) {
@@ -223,7 +225,7 @@ func (r *Release) inGroup(name, group string) *Resource {
 	return nil
 }
 
-// ResourceFor is ResourceFor for what this release serves.
+// ResourceFor is like the ResourceFor function, but is limited to the resources that this release serves.
 func (r *Release) ResourceFor(name string) *Resource {
 	if resource := ResourceFor(name); resource != nil && r.Serves(resource) {
 		return resource
@@ -232,8 +234,8 @@ func (r *Release) ResourceFor(name string) *Resource {
 	return r.inGroup(plain, group)
 }
 
-// NameItem gives an item of a list that does not say what it is the kind and version that follow from the list's
-// (apimachinery unstructured/helpers.go decodeToList).
+// SetItemKind derives a list item's kind and apiVersion from its list if the item has neither (apimachinery
+// unstructured/helpers.go decodeToList).
 func NameItem(list map[string]any, item any) {
 	of, ok := item.(map[string]any)
 	kind, _ := list["kind"].(string)
@@ -242,7 +244,7 @@ func NameItem(list map[string]any, item any) {
 	}
 }
 
-// Convert brings what was written in the mapping's version into the shape of the stored one. raw is changed.
+// Convert converts raw in place from the mapping's API version to the storage version.
 func (m *Mapping) Convert(raw map[string]any) {
 	if version := m.GVK.GroupVersion().String(); version != m.Resource.typeMeta.APIVersion {
 		convert.Shape(version, m.GVK.Kind, raw)
@@ -250,12 +252,12 @@ func (m *Mapping) Convert(raw map[string]any) {
 	}
 }
 
-// Decode reads an object strictly. text is what was written, or what Convert has made of it, as YAML or JSON; what the
-// written version defaults differently is filled in, and what the release drops is gone. err: not such an object at
-// all.
+// Decode strictly decodes an object from YAML or JSON, either as the user wrote it or as Convert left it. It applies
+// the defaults specific to the written version and removes the fields that the release drops. It returns an error if
+// text cannot be decoded as this kind at all.
 func (m *Mapping) Decode(text []byte) (*Decoded, error) {
 	encoded, err := text, error(nil)
-	if !json.Valid(text) { // not all JSON is YAML
+	if !json.Valid(text) { // the YAML parser rejects some valid JSON
 		if encoded, err = yaml.YAMLToJSON(text); err != nil {
 			return nil, err
 		}
@@ -298,8 +300,8 @@ func (m *Mapping) Decode(text []byte) (*Decoded, error) {
 	return d, nil
 }
 
-// cleanMetadata gives an object without a Go type the metadata that one with a type would have, and returns the fields
-// that are unknown there (apiextensions-apiserver pkg/apiserver/schema/objectmeta, v0.36).
+// cleanMetadata normalizes the metadata of an unstructured object to ObjectMeta and returns errors for its unknown
+// metadata fields (apiextensions-apiserver pkg/apiserver/schema/objectmeta, v0.36).
 func cleanMetadata(u *unstructured.Unstructured, encoded []byte) (unknown []error, err error) {
 	var typed metav1.PartialObjectMetadata
 	if unknown, err = kjson.UnmarshalStrict(encoded, &typed); err != nil {
@@ -309,7 +311,7 @@ func cleanMetadata(u *unstructured.Unstructured, encoded []byte) (unknown []erro
 	return slices.DeleteFunc(unknown, func(e error) bool { return !strings.Contains(e.Error(), ` "metadata.`) }), err
 }
 
-// defaulted reads an object with what its version defaults differently.
+// decodeWithDefaults decodes an object and applies the defaults specific to the given API version.
 func (m *Mapping) defaulted(version string, encoded []byte) (Object, error) {
 	var raw map[string]any
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(encoded, &raw); err != nil {
@@ -325,8 +327,8 @@ func (m *Mapping) defaulted(version string, encoded []byte) (Object, error) {
 	return obj, err
 }
 
-// Shown returns the version in which the release shows objects of a resource: the stored one or, before there was
-// that, the newest that has the same fields.
+// DisplayVersion returns the apiVersion in which the release presents a resource: the storage version if the release
+// serves it, or else the newest served version with the same fields.
 func (r *Release) Shown(resource *Resource) string {
 	stored := resource.typeMeta.APIVersion
 	versions := r.Versions(resource)

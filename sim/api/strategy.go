@@ -15,25 +15,24 @@ import (
 	"ksim/sim/api/validation"
 )
 
-// The steps of a write, in the order in which the server takes them: decode, SetDefaults, admission, BeforeCreate or
-// BeforeUpdate, Encode.
+// The API server processes a write in this order: decode, SetDefaults, admission, BeforeCreate or BeforeUpdate, Encode.
 
-// SetDefaults fills in what the writer of obj left out, as kube-apiserver does with every body that it decodes.
+// SetDefaults fills in the default values of obj, as kube-apiserver does for every request body it decodes.
 func SetDefaults(obj Object) { defaults.Set(obj) }
 
-// CreateOptions is what BeforeCreate takes from the server that runs it.
+// CreateOptions holds the inputs that BeforeCreate needs from the API server.
 type CreateOptions struct {
-	Valid     bool               // the object is built in, and a test validates it
-	Namespace string             // of the request
-	Now       metav1.Time        // the server's clock
-	Minor     int                // of the server's release; 0: the newest
-	Stream    *sim.Stream        // draws the UID and the suffix of a generated name
-	Taken     map[types.UID]bool // UIDs that new objects must not get
+	Valid     bool               // set for built-in objects, which a test validates instead
+	Namespace string             // the namespace of the request
+	Now       metav1.Time        // the current time on the server's clock
+	Minor     int                // the server's minor release; 0 means the newest
+	Stream    *sim.Stream        // random source for the UID and the suffix of a generated name
+	Taken     map[types.UID]bool // UIDs that must not be assigned to new objects
 }
 
-// BeforeCreate makes a decoded, defaulted object ready to be stored and checks it (apiserver
-// pkg/registry/rest/create.go, v0.36): UID and creationTimestamp, generated name, namespace, strategy, validation. obj
-// is changed. Errors: a StatusError, BadRequest or Invalid.
+// BeforeCreate prepares a decoded, defaulted object for storage (apiserver pkg/registry/rest/create.go, v0.36). It sets
+// the UID, creationTimestamp, generated name and namespace of obj, applies the create strategy and validates the
+// result. It returns a BadRequest or Invalid StatusError on failure.
 func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 	obj.SetDeletionTimestamp(nil)
 	obj.SetDeletionGracePeriodSeconds(nil)
@@ -60,7 +59,7 @@ func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 	return nil
 }
 
-// matchNamespace puts the request's namespace into an object that names none; one that names another is refused.
+// matchNamespace sets obj's namespace to that of the request. It returns an error if obj specifies a different one.
 func matchNamespace(r *Resource, obj Object, namespace string) error {
 	if !r.Namespaced {
 		namespace = ""
@@ -73,9 +72,9 @@ func matchNamespace(r *Resource, obj Object, namespace string) error {
 	return nil
 }
 
-// BeforeUpdate makes obj ready to replace old and checks it (apiserver pkg/registry/rest/update.go, v0.36): old's
-// identity and deletion stay, strategy, validation. obj is changed, old is not. subresource is "", status, ...
-// Errors: a StatusError, BadRequest or Invalid.
+// BeforeUpdate prepares obj to replace old (apiserver pkg/registry/rest/update.go, v0.36). It carries over old's UID,
+// creation time and deletion state, applies the update strategy for the subresource ("" for none) and validates the
+// result. It modifies obj but not old, and returns a BadRequest or Invalid StatusError on failure.
 func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
 	if err := matchNamespace(r, obj, old.GetNamespace()); err != nil {
 		return err
@@ -107,8 +106,8 @@ func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
 	return nil
 }
 
-// Validate checks an object that is to be created, after PrepareForCreate. A custom resource is changed as its schema
-// says.
+// Validate validates a new object after PrepareForCreate. A custom resource is also defaulted and pruned according to
+// its schema.
 func Validate(r *Resource, obj Object) field.ErrorList {
 	errs, named := validation.Create(obj)
 	if u, ok := obj.(*unstructured.Unstructured); ok && r.Definition != nil {
@@ -120,9 +119,9 @@ func Validate(r *Resource, obj Object) field.ErrorList {
 	return errs
 }
 
-// ValidateStored checks a defaulted object that gets into etcd without an API server. It may have been updated since it
-// was created, so it may have what is forbidden in a new object. Nothing acts on a kind that is only stored, and so
-// such an object may have any content.
+// ValidateStored validates a defaulted object that is written to etcd without going through an API server. Forbidden
+// errors are ignored, because an updated object may have fields that a new one must not. Kinds that are only stored are
+// not validated, since nothing acts on them.
 func ValidateStored(r *Resource, obj Object) field.ErrorList {
 	if !r.Modelled && r != CustomResourceDefinitions {
 		return nil
@@ -130,12 +129,12 @@ func ValidateStored(r *Resource, obj Object) field.ErrorList {
 	return Validate(r, obj).Filter(field.NewErrorTypeMatcher(field.ErrorTypeForbidden))
 }
 
-// ValidateUpdate checks an object that is to replace old, or a subresource of it, after PrepareForUpdate.
+// ValidateUpdate validates an update of old or of one of its subresources. Call it after PrepareForUpdate.
 func ValidateUpdate(obj, old Object, subresource string) field.ErrorList {
 	return validation.Update(obj, old, subresource)
 }
 
-// Invalid is the 422 that says what is wrong with an object.
+// Invalid returns the HTTP 422 error for an object's validation errors.
 func Invalid(r *Resource, name string, errs field.ErrorList) error {
 	return apierrors.NewInvalid(r.GVK.GroupKind(), name, errs)
 }

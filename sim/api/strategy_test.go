@@ -24,7 +24,7 @@ func TestDefaultsAreFilledInOnce(t *testing.T) {
 	}
 }
 
-// Whatever is written, the checks neither panic nor change it.
+// Validation must neither panic nor modify the object, whatever the object contains.
 func TestChecksOnlyLook(t *testing.T) {
 	for _, r := range Resources() {
 		for seed := range int64(3) {
@@ -42,14 +42,14 @@ func TestChecksOnlyLook(t *testing.T) {
 	}
 }
 
-// Updates never change the stored object that they are compared with, and an update to the same is no new generation.
+// An update must not modify the stored object, and a no-op update must not increment the generation.
 func TestAnUpdateThatChangesNothingIsNoNewGeneration(t *testing.T) {
 	for _, r := range Resources() {
 		for seed := range int64(2) {
 			old := filled(r, seed)
 			SetDefaults(old)
 			old.SetGeneration(7)
-			PrepareForUpdate(old, old.DeepCopyObject().(Object), "") // as it would have been stored
+			PrepareForUpdate(old, old.DeepCopyObject().(Object), "") // normalize the object as a real write would
 			old.SetGeneration(7)
 			for _, subresource := range []string{"", "status"} {
 				same, before := old.DeepCopyObject().(Object), old.DeepCopyObject()
@@ -76,7 +76,7 @@ func TestAStoredObjectKeepsItsIdentity(t *testing.T) {
 }
 
 func TestQualityOfServiceFollowsRequestsAndLimits(t *testing.T) {
-	for text, want := range map[string]corev1.PodQOSClass{ // any order: each is checked alone
+	for text, want := range map[string]corev1.PodQOSClass{ // any order: each case is checked independently
 		"{}":                               corev1.PodQOSBestEffort,
 		"{requests: {cpu: 1}}":             corev1.PodQOSBurstable,
 		"{limits: {cpu: 1}}":               corev1.PodQOSBurstable,

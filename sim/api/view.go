@@ -12,15 +12,15 @@ import (
 	"ksim/sim/api/convert"
 )
 
-// View is a built-in resource in a version that is served but not stored, such as autoscaling/v1.
+// View presents a built-in resource in an API version other than its storage version, such as autoscaling/v1.
 type View struct {
-	// Resource has the kind in that version. Its objects are unstructured if the version has other fields than the
-	// stored one and ksim has no Go type for it.
+	// Resource describes the kind in the view's version. Its objects are unstructured if that version has different
+	// fields than the storage version and ksim has no Go type for it.
 	*Resource
 	mapping *Mapping
 }
 
-// View returns the resource in the mapping's version, or nil if that is the resource's own.
+// View returns a view for the mapping's API version, or nil if that is the storage version.
 func (m *Mapping) View() *View {
 	if m.GVK == m.Resource.GVK {
 		return nil
@@ -28,7 +28,7 @@ func (m *Mapping) View() *View {
 	return &View{m.Resource.In(m.GVK.GroupVersion()), m}
 }
 
-// In returns a built-in resource as another version has it.
+// WithVersion returns a copy of a built-in resource that describes it in another API version.
 func (r *Resource) In(gv schema.GroupVersion) *Resource {
 	other := *r
 	other.GVK = gv.WithKind(r.GVK.Kind)
@@ -44,7 +44,8 @@ func (r *Resource) In(gv schema.GroupVersion) *Resource {
 	return &other
 }
 
-// Show returns a stored object in the view's version. The result shares nothing with it.
+// FromStorage converts an object from the storage version to the view's version. The result shares no memory with the
+// input.
 func (v *View) Show(stored Object) (Object, error) {
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(stored.DeepCopyObject())
 	if err != nil {
@@ -60,7 +61,8 @@ func (v *View) Show(stored Object) (Object, error) {
 	return shown, runtime.DefaultUnstructuredConverter.FromUnstructured(raw, shown)
 }
 
-// Store returns an object of the view's version in the stored one, with the defaults of the view's version.
+// ToStorage converts an object from the view's version to the storage version, applying the defaults of the view's
+// version.
 func (v *View) Store(shown Object) (*Decoded, error) {
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(shown.DeepCopyObject())
 	if err != nil {
@@ -74,8 +76,8 @@ func (v *View) Store(shown Object) (*Decoded, error) {
 	return v.mapping.Decode(text)
 }
 
-// InVersion returns a custom resource in the version of r, without the fields that this version lacks. It returns obj
-// itself if that has the version already, or is not a custom resource.
+// InVersion converts a custom resource to r's version and prunes the fields that this version lacks. It returns obj
+// itself if it already has that version or is not a custom resource.
 func (r *Resource) InVersion(obj Object) Object {
 	u, ok := obj.(*unstructured.Unstructured)
 	if !ok || r.Definition == nil || u.GroupVersionKind() == r.GVK {

@@ -19,7 +19,7 @@ import (
 	"ksim/sim/api/convert"
 )
 
-// viewOf returns a version of a resource in the newest release, which drops the fewest fields.
+// viewOf returns a view of r in the given API version. It uses the newest release, which drops the fewest fields.
 func viewOf(r *Resource, apiVersion string) *View {
 	return (&Mapping{r, schema.FromAPIVersionAndKind(apiVersion, r.GVK.Kind), NewestMinor}).View()
 }
@@ -57,12 +57,12 @@ func TestRandomObjectsComeBackFromEveryVersionWithOtherFields(t *testing.T) {
 	assert.Equal(t, 11, tried)
 }
 
-// makeValid removes from a random object what validation refuses, and what upstream's conversion loses, too.
+// makeValid removes the parts of a random object that validation rejects or that upstream's conversion also loses.
 func makeValid(obj Object, seed int) {
 	switch o := obj.(type) {
 	case *autoscalingv2.HorizontalPodAutoscaler:
 		o.Spec.Metrics, o.Status.CurrentMetrics = nil, nil
-		for i := range 5 { // the processor comes last, where v1 puts it
+		for i := range 5 { // the CPU metric goes last, where conversion from autoscaling/v1 puts it
 			if seed>>i&1 == 1 || i == 4 && seed%3 == 0 {
 				addMetric(o, i)
 			}

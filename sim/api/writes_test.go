@@ -13,7 +13,7 @@ import (
 	"ksim/sim"
 )
 
-// server is as much of an API server as a write needs: decode, default, strategy, validation, store.
+// fakeServer implements only the write path of an API server: decoding, defaulting, strategy, validation and storage.
 type server struct {
 	t        *testing.T
 	stream   *sim.Stream
@@ -89,10 +89,10 @@ func (s *server) update(text, subresource string) string {
 	return s.put(r, obj)
 }
 
-// TestWrites plays writes against what an API server does before it stores them; see testdata/writes.
+// TestWrites runs the data-driven tests in testdata/writes against the API server's write path. The commands are:
 //
-//	create                       the object that is stored, or the error
-//	update [sub=status]          of an object that exists; the body needs no resourceVersion
+//	create                       prints the stored object or the error
+//	update [sub=status]          updates an existing object; resourceVersion is optional
 func TestWrites(t *testing.T) {
 	datadriven.Walk(t, "testdata/writes", func(t *testing.T, path string) {
 		s := newServer(t)

@@ -10,10 +10,11 @@ import (
 	"ksim/sim/lb/kubevip"
 )
 
-// server returns the URL that the kubeconfig files of a machine name.
+// serverURL returns the API server URL used in a machine's kubeconfig files.
 func (c *Cluster) server(h *host) string { return "https://" + c.spec.EndpointOf(h.Machine) }
 
-// installBalancer installs a machine's part of the load balancer, after everything else that the machine has.
+// installBalancer installs the load balancer components that belong on a machine. It runs after the rest of the
+// machine's installation.
 func (c *Cluster) installBalancer(h *host) {
 	switch kind := c.spec.Balancer(); {
 	case kind == spec.PerNode:
@@ -38,11 +39,11 @@ func (c *Cluster) installBalancer(h *host) {
 	}
 }
 
-// balancerConfig returns the configuration of a haproxy in front of all API servers.
+// balancerConfig returns the configuration of an HAProxy that fronts all API servers.
 func (c *Cluster) balancerConfig() *balancer.Config {
 	lb := c.spec.LoadBalancer
 	config := &balancer.Config{Port: c.spec.Port(),
-		// Truth/ha; kubeadm's ha-considerations.md: check 10s
+		// These values come from the recorded HA cluster; the 10s check timeout is from kubeadm's ha-considerations.md.
 		ConnectTimeout: 5 * time.Second, CheckTimeout: 10 * time.Second,
 		IdleTimeout: lb.Timeout, Retries: 1, Redispatch: true, Inter: lb.Inter, Fall: lb.Fall, Rise: lb.Rise}
 	if lb.Check != "tcp" {
@@ -57,7 +58,7 @@ func (c *Cluster) balancerConfig() *balancer.Config {
 	return config
 }
 
-// installHAProxy installs haproxy in front of all API servers.
+// installHAProxy installs an HAProxy service that fronts all API servers.
 func (c *Cluster) installHAProxy(h *host) {
 	h.write(balancer.HAProxyPath, []byte(c.balancerConfig().Text()))
 	h.packaged("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+balancer.HAProxyPath,

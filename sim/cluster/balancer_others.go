@@ -9,18 +9,18 @@ import (
 	"ksim/sim/lb/balancer"
 )
 
-// This file installs the load balancers that need neither a machine nor a shared address: a proxy on each node, a name
-// in the DNS, and a cloud's.
+// This file installs the load balancers that need neither a dedicated machine nor a virtual IP: a proxy on each node,
+// round-robin DNS and cloud load balancers.
 
 // installLocalProxy installs the proxy through which a machine's kubelet and kube-proxy reach the API.
 func (c *Cluster) installLocalProxy(h *host, program string) {
 	config := c.balancerConfig()
 	config.Local, config.LeastConn = true, true
 	switch program {
-	case "nginx": // kubespray's nginx.conf.j2
+	case "nginx": // timeouts as in kubespray's nginx.conf.j2
 		config.ConnectTimeout = time.Second
 		h.write(balancer.NginxPath, []byte(config.NginxText()))
-	case "haproxy": // kubespray's haproxy.cfg.j2
+	case "haproxy": // timeouts and retries as in kubespray's haproxy.cfg.j2
 		config.ConnectTimeout = 30 * time.Second
 		config.CheckTimeout = 30 * time.Second
 		config.Retries = 5
@@ -30,11 +30,12 @@ func (c *Cluster) installLocalProxy(h *host, program string) {
 	}
 	file := "/usr/sbin/" + program
 	h.packaged(program, unitText("Proxy for the API servers", file, "Restart=always"), file)
-	// Workers are installed after the control plane, so the proxy must not remember the time before that.
+	// Real workers are installed after the control plane is up, so restart the proxy to clear the failures it saw before
+	// then.
 	c.onceServing(h, func() { installed(h.init.Restart(program, nil)) })
 }
 
-// onceServing has a machine do something during the installation, when all API servers are ready.
+// whenAPIServersReady calls do during a machine's first boot, once all API servers are ready.
 func (c *Cluster) onceServing(h *host, do func()) {
 	c.atFirstBoot(h, func(i *installer) {
 		for _, server := range c.balancerConfig().Servers {
@@ -44,7 +45,7 @@ func (c *Cluster) onceServing(h *host, do func()) {
 	})
 }
 
-// installRecord gives the name of the API the addresses of all control plane nodes.
+// installDNSRecord creates a DNS record that resolves the API endpoint to all control plane nodes.
 func (c *Cluster) installRecord() {
 	record := hardware.Record{TTL: c.spec.LoadBalancer.TTL}
 	for _, h := range c.core {
@@ -55,13 +56,14 @@ func (c *Cluster) installRecord() {
 	c.dc.SetRecord(spec.SharedName, record)
 }
 
-// installCloud creates a cloud's load balancer. Its checks come from a machine that nobody can reach or break.
+// installCloudBalancer creates a cloud load balancer. Its health checks come from a hidden machine that cannot be
+// reached or faulted.
 func (c *Cluster) installCloud(admin *host) {
 	lb := c.spec.LoadBalancer
 	cloud := &balancer.Cloud{Config: *c.balancerConfig(), IP: sharedIP, FailsOpen: lb.Kind != spec.Azure,
 		Resets: lb.Kind == spec.AWS, HairpinFails: lb.Hairpin == spec.HairpinFails,
 		HairpinItself: lb.Hairpin == spec.HairpinItself}
-	// The time that a check may take: 10 s at AWS, 5 s at Google, at Azure until the next one, 30 s at most.
+	// Health check timeouts: 10s on AWS, 5s on GCP, and on Azure the check interval, up to 30s.
 	within := map[spec.Kind]time.Duration{spec.AWS: 10 * time.Second, spec.GCP: 5 * time.Second,
 		spec.Azure: 30 * time.Second}[lb.Kind]
 	cloud.ConnectTimeout, cloud.CheckTimeout = min(within, lb.Inter), min(within, lb.Inter)

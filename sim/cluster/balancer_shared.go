@@ -20,11 +20,11 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// sharedIP is the address that load balancers share. chosen: below those of the machines.
+// virtualIP is the address shared by the load balancers. It is an arbitrary address below the machines' range.
 const sharedIP = "10.0.0.10"
 
-// installKeepalived has a machine share the address with the others. The first machine has the highest priority.
-// Debian's unit has no Restart=.
+// installKeepalived installs keepalived so that the machine can hold the virtual IP. The first machine has the highest
+// priority. Like Debian's, the unit has no Restart= setting.
 func (c *Cluster) installKeepalived(h *host) {
 	c.dc.AddAddress(spec.SharedName, sharedIP)
 	lb := c.spec.LoadBalancer
@@ -47,13 +47,14 @@ func (c *Cluster) installKeepalived(h *host) {
 
 const checkScriptPath = "/etc/keepalived/check_apiserver.sh"
 
-// checkScript returns a script that makes the same request as the one in kubeadm's ha-considerations.md.
+// checkScript returns a keepalived check script that sends the same request as the one in kubeadm's
+// ha-considerations.md.
 func (c *Cluster) checkScript() string {
 	return fmt.Sprintf("#!/bin/sh\n# Does any API server answer through this machine's haproxy?\n"+
 		"curl -sfk --max-time 2 -o /dev/null https://localhost:%d/healthz\n", c.spec.Port())
 }
 
-// scriptShell runs keepalived's scripts with the programs of a machine.
+// scriptShell runs keepalived's check scripts using a machine's installed programs.
 type scriptShell struct {
 	cluster *Cluster
 	machine *hardware.Machine
@@ -70,14 +71,15 @@ func (s scriptShell) Run(proc *sim.Proc, command string) int {
 		program.Streams{Stdin: program.Text(""), Stdout: io.Discard, Stderr: io.Discard})
 }
 
-// Steady implements keepalived.Shell. A script that somebody has changed may depend on anything, such as a file.
+// Steady implements keepalived.Shell. Only the unmodified check script qualifies, because an edited one could depend on
+// anything, such as a file.
 func (s scriptShell) Steady(command string) bool {
 	disk := s.machine.Disk()
-	text, _ := disk.ReadFile(command) // a command that is no file has no text
+	text, _ := disk.ReadFile(command) // if the command is not a file, the comparison below fails
 	return disk.Executable(command) && string(text) == s.cluster.checkScript()
 }
 
-// installKubeVIP writes kube-vip's static pod.
+// installKubeVIP writes the static pod manifest of kube-vip.
 func (c *Cluster) installKubeVIP(h *host) {
 	c.dc.AddAddress(spec.SharedName, sharedIP)
 	lb, config := c.spec.LoadBalancer, kubevip.Defaults()
@@ -89,8 +91,9 @@ func (c *Cluster) installKubeVIP(h *host) {
 	h.write(phases.ManifestDir+"/kube-vip.yaml", config.Manifest())
 }
 
-// entrypoint returns kube-vip for a container that has its image and a kubeconfig file, and serves the control plane.
-// In a copy of another cluster it is not played, because its address belongs to that cluster.
+// containerEntrypoint returns the kube-vip program for a container that uses its image, mounts a kubeconfig and has
+// control plane mode enabled. It returns nil otherwise, and in a copy of a real cluster, where the virtual IP belongs
+// to the original.
 func (c *Cluster) entrypoint(name string, container *containerd.Container) containerd.Program {
 	if name != kubevip.Name || c.spec.Restored != nil ||
 		!slices.ContainsFunc(container.Mounts, func(m hardware.Mount) bool { return m.Path == kubevip.Kubeconfig }) {
@@ -100,7 +103,7 @@ func (c *Cluster) entrypoint(name string, container *containerd.Container) conta
 		return nil
 	}
 	return func(p *hardware.Process, _ []string) {
-		container.Environment() // writes the files that the kubelet gives it
+		container.Environment() // called for its side effect: it writes the files that the kubelet mounts
 		kubevip.Main(p, container.Variables())
 	}
 }

@@ -21,44 +21,44 @@ import (
 	"ksim/sim/node/systemd"
 )
 
-// Cluster is a running cluster.
+// Cluster is a running simulated cluster.
 type Cluster struct {
 	kernel   *sim.Kernel
 	spec     *spec.Cluster
 	release  *api.Release
-	config   *config.Cluster // of kubeadm; an installation from binaries has the same flags
+	config   *config.Cluster // kubeadm's configuration; an installation from binaries uses the same flags
 	dc       *hardware.Datacenter
 	hosts    []*host
-	core     []*host // those with a control plane or an etcd member
+	core     []*host // the hosts that run a control plane or an etcd member
 	byName   map[string]*host
-	examiner *host // not among the hosts; nil: there is none
+	examiner *host // the hidden examiner machine, or nil; it is not in hosts
 	faults   *faults
 	world    *world
 	skew     *skew
-	tools    containerd.Tools // in containers
+	tools    containerd.Tools // extra programs available inside containers
 
 	registry   containerd.Registry
 	apiServers *apiserver.Family
 }
 
-// host is a machine of the cluster with what was installed on it.
+// host is a cluster machine together with the software installed on it.
 type host struct {
 	spec.Machine
 	machine *hardware.Machine
 	init    *systemd.Manager
-	runtime *containerd.Runtime // nil: no containers there
-	proxy   *kubeproxy.Table    // nil: no kube-proxy there
-	worker  *spec.Worker        // nil: not a worker
-	running []instance          // Kubernetes' components, some of which may have ended
-	list    []truth.Container   // as observers last saw them,
-	listed  uint64              // after so many changes of the runtime
-	expired bool                // the certificate of its API server
+	runtime *containerd.Runtime // nil if the machine runs no containers
+	proxy   *kubeproxy.Table    // nil if the machine has no kube-proxy
+	worker  *spec.Worker        // nil if the machine is not a worker
+	running []instance          // the Kubernetes components started here; some may have exited
+	list    []truth.Container   // cached container list for observers
+	listed  uint64              // the runtime's change count when containerCache was built
+	expired bool                // the API server's serving certificate has expired
 
-	startLimit int // StartLimitBurst of its units; 0: systemd's default
+	startLimit int // StartLimitBurst of the machine's units; 0 means systemd's default
 }
 
-// New builds the machines of a spec, installs what their roles need, and powers them on: the whole cluster on one page.
-// Errors: a release that is not known.
+// New creates the machines of a spec, installs the software for their roles and powers them on. It returns an error if
+// the release is unknown or the spec's restored state cannot be written.
 func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 	release, err := api.ParseRelease(s.Kubernetes)
 	if err != nil {
@@ -109,13 +109,14 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 	return c, nil
 }
 
-// Boot times of a machine, from power on to the start of its services. chosen: a small server or virtual machine.
+// bootMin and bootMax bound the time from power-on until a machine's services start. An estimate for a small server or
+// VM; not measured.
 const (
 	bootMin = 20 * time.Second
 	bootMax = 30 * time.Second
 )
 
-// addHost builds a machine with its operating system.
+// addHost creates a machine and installs its operating system.
 func (c *Cluster) addHost(m spec.Machine) *host {
 	h := &host{Machine: m, startLimit: c.spec.StartLimit}
 	h.machine = c.dc.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, Fsync: c.spec.Fsync,
@@ -142,8 +143,8 @@ func (c *Cluster) addHost(m spec.Machine) *host {
 	return h
 }
 
-// podCIDR is the range of the pods of the n-th machine. chosen: that of flannel's manifests, 10.244.0.0/16, and for
-// clusters too large for it 100.64.0.0/10.
+// podCIDR returns the pod address range of the n-th machine. Ranges come from flannel's default, 10.244.0.0/16, and
+// from 100.64.0.0/10 once that is exhausted.
 func podCIDR(n int) string {
 	if n < 256 {
 		return fmt.Sprintf("10.244.%d.0/24", n)
@@ -154,16 +155,17 @@ func podCIDR(n int) string {
 // Kernel returns the kernel that drives the cluster.
 func (c *Cluster) Kernel() *sim.Kernel { return c.kernel }
 
-// Furnish gives the containers programs that the userland does not have, as curl.
+// SetContainerTools makes programs that the basic userland lacks, such as curl, available in containers.
 func (c *Cluster) Furnish(tools containerd.Tools) { c.tools = tools }
 
-// Spec returns what the cluster was made from.
+// Spec returns the spec that the cluster was built from.
 func (c *Cluster) Spec() *spec.Cluster { return c.spec }
 
-// World returns the observer's view.
+// World returns the read-only ground truth of the cluster for observers.
 func (c *Cluster) World() truth.World { return c.world }
 
-// Machine returns the machine of that name, nil if there is none.
+// Machine returns the named machine, or the current holder of the named shared address. It returns nil if there is
+// neither.
 func (c *Cluster) Machine(name string) *hardware.Machine {
 	if m := c.dc.Machine(name); m != nil {
 		return m
@@ -171,8 +173,8 @@ func (c *Cluster) Machine(name string) *hardware.Machine {
 	return c.dc.Holder(name)
 }
 
-// enter is what becomes of the examiner's connections to Services. They enter the cluster as those of users do, at a
-// node that can be reached, a worker if there is one, and follow the rules of its kube-proxy.
+// routeExaminerTraffic translates the destination of the examiner's connections to Services. Like user traffic, they
+// enter the cluster at a reachable node, preferably a worker, and follow its kube-proxy rules.
 func (c *Cluster) enter(address string, port int) (to string, verdict hardware.Verdict) {
 	var entry *host
 	for _, h := range c.hosts {
@@ -190,7 +192,7 @@ func (c *Cluster) enter(address string, port int) (to string, verdict hardware.V
 	return entry.proxy.Translate(address, port)
 }
 
-// Examiner returns the machine of the examiner, nil where the spec does not ask for it. Machine does not know it.
+// Examiner returns the examiner's machine, or nil if the spec has none. The Machine method does not find it.
 func (c *Cluster) Examiner() *hardware.Machine {
 	if c.examiner == nil {
 		return nil
@@ -198,7 +200,7 @@ func (c *Cluster) Examiner() *hardware.Machine {
 	return c.examiner.machine
 }
 
-// Systemd returns the init of a machine, nil if there is no such machine.
+// Systemd returns the named machine's service manager, or nil if there is no such machine.
 func (c *Cluster) Systemd(machine string) *systemd.Manager {
 	if h := c.byName[machine]; h != nil {
 		return h.init
@@ -217,7 +219,7 @@ func (c *Cluster) Containerd(machine string) *containerd.Runtime {
 	return nil
 }
 
-// Rules returns the rules that kube-proxy has written on a machine, nil if it has no kube-proxy.
+// ProxyRules returns the rules that kube-proxy has programmed on a machine, or nil if it has no kube-proxy.
 func (c *Cluster) Rules(machine string) *kubeproxy.Table {
 	if h := c.byName[machine]; h != nil {
 		return h.proxy
@@ -225,7 +227,7 @@ func (c *Cluster) Rules(machine string) *kubeproxy.Table {
 	return nil
 }
 
-// Capacity returns the processors, the memory and the disk space of a machine, as its kubelet reports them.
+// Capacity returns a machine's CPU, memory and disk capacity as its kubelet reports them.
 func (c *Cluster) Capacity(machine string) corev1.ResourceList {
 	h := c.byName[machine]
 	if was := c.restoredNode(h); was != nil {
@@ -234,24 +236,24 @@ func (c *Cluster) Capacity(machine string) corev1.ResourceList {
 	return kubelet.Capacity(h.capacity())
 }
 
-// Client makes an API client in process p, as a kubeconfig says. What it is asked for is the consequence of what runs
-// now, a command, and not of the answers that came before.
+// Client returns an API client for process p with the given configuration. The trace attributes its requests to the
+// current cause, such as a user's command, rather than to earlier responses.
 func (c *Cluster) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
 	config.Cause = p.Kernel().Cause()
 	c.skew.client(p, config.Server, config.UserAgent)
 	return controlplane.NewClient(p, config)
 }
 
-// Machines returns the physical truth, without what is on the machines.
+// Machines returns the actual state of all machines, without their containers and processes.
 func (w *world) Machines() []truth.Machine {
-	w.listed = w.listed[:0] // what was given out holds until the next event
+	w.listed = w.listed[:0] // the buffer is reused: results are valid only until the next event
 	for _, h := range w.cluster.hosts {
 		w.listed = append(w.listed, truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up()})
 	}
 	return w.listed
 }
 
-// Inspect returns the physical truth of one machine.
+// Inspect returns the actual state of one machine, including its processes and containers.
 func (w *world) Inspect(name string) truth.Machine {
 	h := w.cluster.byName[name]
 	if h == nil || h == w.cluster.examiner {
@@ -281,7 +283,7 @@ func (w *world) Inspect(name string) truth.Machine {
 	return m
 }
 
-// containers lists what is on a machine for observers, where it is the same as when they last looked: as it was.
+// containers returns a machine's containers for observers. The list is cached until the runtime changes.
 func (h *host) containers() []truth.Container {
 	if changes := h.runtime.Changes(); h.listed != changes {
 		h.listed, h.list = changes, h.list[:0]
@@ -292,13 +294,13 @@ func (h *host) containers() []truth.Container {
 	return h.list
 }
 
-// heart is what a kubelet shows of its heartbeats.
+// heartbeatView is the part of a kubelet's state that exposes its heartbeats to observers.
 type heart interface {
 	NodeName() string
 	Heartbeat() sim.Time
 }
 
-// Heartbeat returns when a node last showed the API that its kubelet works.
+// Heartbeat returns the time of a node's last heartbeat that the API confirmed; see truth.World.
 func (w *world) Heartbeat(node string) sim.Time {
 	h := w.cluster.byName[node]
 	if h == nil || h.machine.Frozen() {

@@ -17,10 +17,10 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+// These tests create many small clusters. Less frequent garbage collection cuts their run time by a fifth.
 func init() { debug.SetGCPercent(400) }
 
-// specOf makes a spec with the defaults of the scenario format.
+// specOf returns a cluster spec with the scenario format's defaults.
 func specOf(topology spec.Topology, install spec.Install, workers int) *spec.Cluster {
 	s := &spec.Cluster{Kubernetes: "v1.36", Install: install, Topology: topology, ControlPlanes: 3,
 		Zones: []string{"a", "b", "c"},
@@ -41,7 +41,8 @@ func specOf(topology spec.Topology, install spec.Install, workers int) *spec.Clu
 	return s
 }
 
-// settled reports what a cluster still lacks to be ready: etcd's leader, API servers, locks, Ready nodes; "" nothing.
+// notReadyReason returns what a cluster still lacks to be ready (an etcd leader, ready API servers, elected leaders,
+// Ready nodes), or "" if it is ready.
 func settled(c *Cluster) string {
 	w := c.World()
 	if e := w.Etcd(); e.Leader == "" {
@@ -75,7 +76,7 @@ func settled(c *Cluster) string {
 	return ""
 }
 
-// start runs a new cluster until it is ready.
+// startCluster creates a cluster and runs it until it is ready.
 func start(t testing.TB, seed uint64, s *spec.Cluster) *Cluster {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
@@ -101,7 +102,7 @@ func start(t testing.TB, seed uint64, s *spec.Cluster) *Cluster {
 	return c
 }
 
-// dump logs the trace from an event on.
+// dumpTrace logs the non-routine trace events, starting at from.
 func dump(t testing.TB, k *sim.Kernel, from sim.EventID) {
 	for _, e := range k.Trace().Events() {
 		if e.Seq >= from && e.Level != sim.Routine {
@@ -122,7 +123,8 @@ func TestEveryTopologyAndInstallationComesUp(t *testing.T) {
 	}
 }
 
-// requireNamedFiles checks that the files below /etc exist which units, their drop-ins and manifests name in flags.
+// requireReferencedFiles checks that every file under /etc that is named in a flag of a unit, drop-in or manifest
+// exists.
 func requireNamedFiles(t *testing.T, c *Cluster) {
 	named := regexp.MustCompile(`--[a-z-]+=(/etc/[\w./-]+)`)
 	for _, h := range c.hosts {
@@ -131,7 +133,7 @@ func requireNamedFiles(t *testing.T, c *Cluster) {
 			text, err := disk.ReadFile(path)
 			require.NoError(t, err)
 			for _, flag := range named.FindAllSubmatch(text, -1) {
-				joined := bytes.HasPrefix(flag[0], []byte("--bootstrap-kubeconfig")) // which removes it
+				joined := bytes.HasPrefix(flag[0], []byte("--bootstrap-kubeconfig")) // this file is removed once the node has joined
 				require.True(t, joined || disk.Exists(string(flag[1])), "%s: %s says %s", h.Name, path, flag[0])
 				found++
 			}
@@ -142,8 +144,8 @@ func requireNamedFiles(t *testing.T, c *Cluster) {
 
 var _ truth.World = (*world)(nil)
 
-// Under systemd without a balancer nobody asks an API server for its health; what an observer sees follows etcd all the
-// same, both ways.
+// With systemd and no load balancer, nothing probes an API server's health. Its observed readiness must still follow
+// etcd going down and coming back.
 func TestReadinessOfAServerThatNobodyAsksFollowsEtcd(t *testing.T) {
 	s := specOf(spec.External, spec.Systemd, 0)
 	s.ControlPlanes, s.LoadBalancer = 1, nil
@@ -160,7 +162,7 @@ func TestReadinessOfAServerThatNobodyAsksFollowsEtcd(t *testing.T) {
 	require.True(t, ready())
 }
 
-// What is on a machine is listed anew when it has changed, and only then.
+// A machine's container list is rebuilt only when its containers change.
 func TestContainersAreListedWhenTheyChange(t *testing.T) {
 	c := start(t, 1, specOf(spec.Single, spec.Kubeadm, 0))
 	runFor(t, c, 30*time.Second)

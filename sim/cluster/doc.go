@@ -1,13 +1,13 @@
-// Package cluster turns a spec into a running cluster: machines with their files and services, the faults that can be
-// done to them, and the truth that observers see.
+// Package cluster builds a running cluster from a spec: the machines with their files and services, the faults that can
+// be injected into them, and the ground truth that observers read.
 //
-// It leaves out what is not a machine's own doing: components are in sim/controlplane, sim/raft, and in the packages
-// below this one (kubelet, containerd, kubeproxy, systemd, balancer, keepalived, kubevip, kubeadm).
+// The components themselves live elsewhere: in sim/controlplane, sim/raft and separate packages for the kubelet,
+// containerd, kube-proxy, systemd, load balancers and kubeadm.
 //
-// What always holds: components meet only through the network and the files of their machine; only World sees the
-// truth, and it never acts; what an installer would have written lies in files where an administrator expects it.
+// Invariants: components interact only through the network and their machine's files; only World sees the ground truth,
+// and it is read-only; and everything an installer would write is in the file where an administrator expects it.
 //
-// It is driven by callbacks; New powers the machines on, and the caller steps the kernel.
+// The cluster is event-driven: New powers the machines on, and the caller steps the kernel.
 //
 // Start reading at New.
 package cluster

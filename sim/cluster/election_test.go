@@ -13,14 +13,14 @@ import (
 	"ksim/sim/hardware"
 )
 
-// oneMachine is a control plane on a machine of its own.
+// singleMachineSpec returns the spec of a cluster with one control plane machine and no workers.
 func oneMachine(release string, install spec.Install) *spec.Cluster {
 	s := specOf(spec.Single, install, 0)
 	s.Kubernetes, s.Zones = release, nil
 	return s
 }
 
-// exits returns what the first processes of a component to end since the fault ended with.
+// exitStatuses returns the exit statuses of a component's processes on cp-1 since the fault.
 func (r *rig) exits(component string) (all []string) {
 	for _, m := range r.marks {
 		var code int
@@ -33,7 +33,8 @@ func (r *rig) exits(component string) (all []string) {
 	return all
 }
 
-// What the managers end with that cannot renew their lock: klog.Fatalf's 255 in older releases.
+// The controller manager and scheduler exit when they cannot renew their lock. Older releases exit with klog.Fatalf's
+// status 255.
 func TestManagersThatLoseTheirLockExit(t *testing.T) {
 	const older, newer = "255 leaderelection lost", "1 leaderelection lost"
 	for _, tc := range []struct{ release, manager, scheduler string }{
@@ -59,8 +60,8 @@ func TestManagersThatLoseTheirLockExit(t *testing.T) {
 	}
 }
 
-// SIGTERM ends a controller manager as it ends any program that does not handle it, and with it a scheduler before
-// v1.22: 143 for a shell, 2 for the first process of a container.
+// The controller manager, and the scheduler before v1.22, do not handle SIGTERM. They exit with status 143 as a
+// service, or 2 as PID 1 of a container.
 func TestManagersThatAreStoppedExit(t *testing.T) {
 	for _, tc := range []struct {
 		release   string
@@ -94,7 +95,8 @@ func TestManagersThatAreStoppedExit(t *testing.T) {
 	}
 }
 
-// With a feature gate of v1.36 the controller manager hands over as the scheduler does, and ends with nothing but 0.
+// With a v1.36 feature gate, the controller manager releases its lock as the scheduler does, and always exits with
+// status 0.
 func TestAControllerManagerReleasesItsLockIfItsGateSaysSo(t *testing.T) {
 	s := oneMachine("v1.36", spec.Systemd)
 	s.Flags = map[string][]spec.Flag{"kube-controller-manager": {
@@ -113,7 +115,7 @@ func TestAControllerManagerReleasesItsLockIfItsGateSaysSo(t *testing.T) {
 		r.exits("kube-controller-manager"))
 }
 
-// Flags that contradict each other, met only when somebody edits what a component is started with.
+// Contradictory leader election flags occur only when someone edits a component's command line.
 func TestManagersWithContradictingFlagsExit(t *testing.T) {
 	for _, tc := range []struct{ release, flag, manager, scheduler string }{
 		{"v1.36", "--leader-elect-lease-duration=5s", "2 panic: leaseDuration must be greater than renewDeadline",
@@ -130,7 +132,7 @@ func TestManagersWithContradictingFlagsExit(t *testing.T) {
 		r := newRig(t, 1, s)
 		r.fault()
 		for component, want := range map[string]string{"kube-controller-manager": tc.manager,
-			"kube-scheduler": tc.scheduler} { // any order: independent
+			"kube-scheduler": tc.scheduler} { // any order: each component is checked independently
 			program, err := r.executables(r.byName["cp-1"])("/usr/local/bin/" + component)
 			require.NoError(t, err)
 			require.NoError(t, r.Systemd("cp-1").Stop(component, func() {}))

@@ -9,15 +9,15 @@ import (
 	"ksim/sim/raft"
 )
 
-// seat is an entry of etcd's member list, with what runs in its place.
+// memberSlot is an entry in etcd's member list, together with the process that serves it.
 type seat struct {
 	name, machine string
 	listed, voter bool
-	running       *member // nil: nothing
+	running       *member // nil if the member is not running
 }
 
-// seats returns the members that etcdctl member list has, in the order of the machines. Before etcd has run for the
-// first time they are those that the cluster is to begin with. The next call uses the same memory.
+// memberSlots returns the entries that etcdctl member list would show, in machine order. Before etcd has first run, it
+// returns the initial members. The next call reuses the returned slice.
 func (w *world) seats() []seat {
 	w.seated = slices.Grow(w.seated[:0], len(w.members))[:len(w.members)]
 	clear(w.seated)
@@ -30,11 +30,11 @@ func (w *world) seats() []seat {
 	}
 	list.EachMember(func(entry *raft.Member) {
 		taken := seat{name: entry.Name, listed: true, voter: !entry.IsLearner}
-		if taken.name == "" { // it has never started
+		if taken.name == "" { // a member that has never started has no name
 			taken.name = machineOf(entry)
 		}
 		i := w.memberOf(entry, list)
-		if i < 0 || w.seated[i].listed { // or two that never started are on one machine
+		if i < 0 || w.seated[i].listed { // the slot can be taken if two unstarted members share a machine
 			w.seated = append(w.seated, taken)
 			return
 		}
@@ -49,8 +49,8 @@ func (w *world) seats() []seat {
 	return w.seated
 }
 
-// memberOf returns which member an entry of the member list is about: the one that has had its ID, else one on the
-// machine that its peer URL names and that the list does not know; -1 if there is none.
+// memberIndex returns the index in w.members for an entry of etcd's member list, or -1. It matches by member ID, and
+// otherwise picks a member on the peer URL's machine whose ID is not in the list.
 func (w *world) memberOf(entry *raft.Member, list memberView) int {
 	if i := slices.IndexFunc(w.members, func(m member) bool { return m.seat == entry.ID }); i >= 0 {
 		return i
@@ -59,14 +59,14 @@ func (w *world) memberOf(entry *raft.Member, list memberView) int {
 	return slices.IndexFunc(w.members, func(m member) bool { return m.Machine == machine && !lists(list, m.seat) })
 }
 
-// lists reports whether a member has an ID in its list of members.
+// listsMember reports whether the member list of view contains the given ID.
 func lists(view memberView, id uint64) bool {
 	found := false
 	view.EachMember(func(m *raft.Member) { found = found || m.ID == id })
 	return found
 }
 
-// machineOf returns the machine that a member's peer URL names.
+// machineOf returns the machine name in an etcd member's peer URL.
 func machineOf(entry *raft.Member) string {
 	for _, peer := range entry.PeerURLs {
 		if u, err := url.Parse(peer); err == nil {
@@ -76,8 +76,8 @@ func machineOf(entry *raft.Member) string {
 	return ""
 }
 
-// informed returns the member whose list of members counts: the leader or, without one, who has applied most, even if
-// it has ended. It returns nil if none has ever run.
+// authoritativeMember returns the etcd member whose member list is trusted: the leader, or else the member with the
+// highest applied index, even if it has exited. It returns nil if no member has ever run.
 func (w *world) informed() memberView {
 	if w.leader >= 0 {
 		return w.members[w.leader].view
@@ -95,7 +95,8 @@ func (w *world) informed() memberView {
 	return best
 }
 
-// Etcd returns the truth of the etcd cluster. It is read once for each change: several observers ask after each commit.
+// Etcd returns the actual state of the etcd cluster. The result is cached until the next change, because several
+// observers read it after every commit.
 func (w *world) Etcd() truth.Etcd {
 	if changes := w.changes.Of[truth.EtcdState]; w.etcd.Members == nil || w.etcdRead != changes {
 		w.etcdRead, w.etcd = changes, w.readEtcd()
@@ -133,8 +134,8 @@ func (w *world) readEtcd() truth.Etcd {
 	return e
 }
 
-// majority returns a member that hears, and is heard by, enough others to lead them; nil if there is none. Whether it
-// leads now does not matter.
+// quorumMember returns a voting member that has two-way connectivity with a quorum, or nil if there is none. The member
+// need not be the current leader.
 func (w *world) majority(seats []seat) *member {
 	voters := 0
 	for i := range seats {
@@ -159,7 +160,7 @@ func (w *world) majority(seats []seat) *member {
 	return nil
 }
 
-// hear reports whether two members work and reach each other.
+// areConnected reports whether two etcd members are running and can reach each other.
 func (w *world) hear(a, b *member) bool {
 	works := func(m *member) bool {
 		return m != nil && m.Up && !m.process.Stopped() && m.machine.Up() && !m.machine.Frozen()
@@ -168,14 +169,14 @@ func (w *world) hear(a, b *member) bool {
 	return works(a) && works(b) && dc.Reaches(a.machine, b.machine) && dc.Reaches(b.machine, a.machine)
 }
 
-// etcdMoved notes that etcd has more news than another write.
+// touchEtcdLeader signals an etcd change beyond an ordinary write, such as a new leader or membership.
 func (w *world) etcdMoved() {
 	w.changes.Touch(truth.EtcdState)
 	w.changes.Touch(truth.EtcdLeader)
 }
 
-// chooseCluster finds the etcd cluster that counts when members are of several: the one with a leader, of these the one
-// that the API servers use, else the one that counted before, else the first.
+// chooseCluster selects the etcd cluster to observe when the members belong to several. It prefers a cluster with a
+// leader that the API servers use, then any with a leader, then the previous choice, then the first.
 func (w *world) chooseCluster() {
 	best := 0
 	chosen := w.clusterID
@@ -211,7 +212,7 @@ func (w *world) chooseCluster() {
 	}
 }
 
-// usedCluster returns the ID of the etcd cluster that the first API server uses which runs and has found one; 0: none.
+// clusterIDInUse returns the etcd cluster ID seen by the first running API server that has connected to one, or 0.
 func (w *world) usedCluster() uint64 {
 	for _, h := range w.cluster.core {
 		for _, p := range h.machine.Processes() {
@@ -223,8 +224,8 @@ func (w *world) usedCluster() uint64 {
 	return 0
 }
 
-// etcdAnswers reports whether the API server of a machine reaches a member that can serve a linearizable read. Where a
-// leader is still to be elected the answer is only late.
+// canReadEtcd reports whether a machine's API server can reach a member that can serve a linearizable read. A pending
+// leader election only delays the read, so it does not count as a failure.
 func (w *world) etcdAnswers(h *host) bool {
 	leader := w.majority(w.seats())
 	if leader == nil {

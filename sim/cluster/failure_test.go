@@ -16,7 +16,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// typed runs what an administrator does at his workstation, and waits until it is done.
+// runAsAdmin runs a function with an API client on the administrator's workstation and waits for it to finish.
 func typed(t testing.TB, c *Cluster, what func(p *sim.Proc, client api.Client)) {
 	done := false
 	c.Machine(spec.Admin).Start("kubectl", func(process *hardware.Process) {
@@ -42,7 +42,7 @@ func deployment(name string, replicas int32) *appsv1.Deployment {
 				Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "registry.local/app:1"}}}}}}
 }
 
-// create creates objects and fails the test if the API server does not take one.
+// mustCreate creates the objects and fails the test if the API server rejects one.
 func create(t testing.TB, c *Cluster, objects ...api.Object) {
 	typed(t, c, func(p *sim.Proc, client api.Client) {
 		for _, object := range objects {
@@ -84,12 +84,12 @@ func readyPods(c *Cluster) int {
 	return n
 }
 
-// runFor lets d of virtual time pass.
+// runFor advances the simulation by d.
 func runFor(t testing.TB, c *Cluster, d time.Duration) {
 	require.NoError(t, c.kernel.RunUntil(c.kernel.Now().Add(d)))
 }
 
-// eventsAfter returns the events of a reason since t, as times after t and objects.
+// eventsAfter returns, for each object, how long after t its first event with the given reason occurred.
 func eventsAfter(c *Cluster, t sim.Time, reason string) map[string]time.Duration {
 	found := map[string]time.Duration{}
 	for _, e := range c.kernel.Trace().Events() {
@@ -100,9 +100,9 @@ func eventsAfter(c *Cluster, t sim.Time, reason string) map[string]time.Duration
 	return found
 }
 
-// A worker with a pod of a Deployment loses power and returns after eight minutes. Two waits add up, 50 s and 300 s;
-// without any of the mechanisms (heartbeats, taints, tolerations, the ReplicaSet, the kubelet's confirmation) one of
-// the assertions fails.
+// A worker running a Deployment's pod loses power and returns after eight minutes. The pod is evicted after the 50s
+// grace period plus the 300s toleration. An assertion fails if any mechanism is missing: heartbeats, taints,
+// tolerations, the ReplicaSet or the kubelet's deletion confirmation.
 func TestPodsOfALostWorkerMoveAfterTwoWaits(t *testing.T) {
 	c := start(t, 1, specOf(spec.Stacked, spec.Kubeadm, 4))
 	create(t, c, deployment("web", 4))
@@ -137,7 +137,8 @@ func TestPodsOfALostWorkerMoveAfterTwoWaits(t *testing.T) {
 	requireCausesLeadOutside(t, c, victim)
 }
 
-// requireCausesLeadOutside follows the causes of an object's events to the outside world.
+// requireCausedByCrash follows the cause chain of an object's eviction and requires that it starts with a machine
+// crash.
 func requireCausesLeadOutside(t *testing.T, c *Cluster, object string) {
 	trace := c.kernel.Trace()
 	var last sim.EventID

@@ -14,27 +14,27 @@ import (
 	"ksim/sim/lb/balancer"
 )
 
-// faults is the outside world: what can be done to machines, processes and the network. Each fault acts at once and
-// is an event of the trace that everything which follows has as its cause. An error says why there is nothing to do
-// it to.
+// faultInjector injects faults into machines, processes and the network. Each fault takes effect immediately and is
+// recorded as a trace event that is the cause of everything that follows. Its methods return an error if the target
+// does not exist or is not running.
 type faults struct {
 	cluster *Cluster
 	scope   *sim.Scope
 	over    sim.Time
-	away    map[string]*reboot        // by machine: those that start again by themselves
-	victims map[string][]truth.Victim // by target, for the program fault
+	away    map[string]*reboot        // reboots in progress, by machine name
+	victims map[string][]truth.Victim // the machines hit so far, by target; used by the fault command
 }
 
-// reboot is the time that a machine is away for.
+// reboot is a machine reboot in progress.
 type reboot struct {
-	due    sim.Time // when it starts again
+	due    sim.Time // when the machine powers on again
 	starts func()
 }
 
-// Over returns when the last reboot or pause ends, by its own length.
+// EndTime returns the time at which the last reboot or pause is scheduled to end.
 func (f *faults) Over() sim.Time { return f.over }
 
-// lasts notes how long a fault lasts that ends by itself.
+// recordDuration records that a self-ending fault lasts for d from now.
 func (f *faults) lasts(d time.Duration) { f.over = max(f.over, f.scope.Now().Add(d)) }
 
 func newFaults(c *Cluster) *faults {
@@ -42,22 +42,22 @@ func newFaults(c *Cluster) *faults {
 		away: map[string]*reboot{}}
 }
 
-// Victims returns the machines that faults have hit by the name of a moving target.
+// Victims returns the machines that faults have hit, keyed by the dynamic target that selected them.
 func (f *faults) Victims() map[string][]truth.Victim { return f.victims }
 
-// Faults returns what can be done to the cluster.
+// Faults returns the cluster's fault injector.
 func (c *Cluster) Faults() *faults { return c.faults }
 
-// happen records a fault and makes it the cause of what follows.
+// emit records a fault in the trace and makes it the cause of subsequent events.
 func (f *faults) happen(object, reason, format string, args ...any) {
 	f.cluster.kernel.Because(f.scope.Emit(sim.Event{Level: sim.Fault, Reason: reason, Object: object,
 		Message: fmt.Sprintf(format, args...)}))
 	f.cluster.world.changes.Touch(truth.Machines)
 	f.cluster.world.changes.Touch(truth.Faults)
-	f.cluster.world.changes.Touch(truth.EtcdState) // whether its members reach each other
+	f.cluster.world.changes.Touch(truth.EtcdState) // a fault can change the connectivity between etcd members
 }
 
-// machine finds a machine that must be up.
+// runningMachine returns the named machine, or an error if it does not exist or is off.
 func (f *faults) machine(name string) (*hardware.Machine, error) {
 	m := f.cluster.dc.Machine(name)
 	switch {
@@ -69,7 +69,7 @@ func (f *faults) machine(name string) (*hardware.Machine, error) {
 	return m, nil
 }
 
-// Crash takes a machine's power away. One that is off stays off, also if a reboot would have started it again.
+// Crash cuts a machine's power. A machine that is already off stays off, and any pending reboot is canceled.
 func (f *faults) Crash(machine string) error {
 	m := f.cluster.dc.Machine(machine)
 	delete(f.away, machine)
@@ -84,7 +84,7 @@ func (f *faults) Crash(machine string) error {
 	return nil
 }
 
-// Start switches a machine on. One that is on stays on, and nothing has happened.
+// Start powers a machine on. It does nothing if the machine is already on.
 func (f *faults) Start(machine string) error {
 	m := f.cluster.dc.Machine(machine)
 	switch {
@@ -98,7 +98,7 @@ func (f *faults) Start(machine string) error {
 	return nil
 }
 
-// Reboot shuts a machine down cleanly and starts it that long after the command.
+// Reboot shuts a machine down cleanly and powers it on again once downtime has elapsed since the call.
 func (f *faults) Reboot(machine string, away time.Duration) error {
 	m, err := f.machine(machine)
 	if err != nil {
@@ -117,7 +117,7 @@ func (f *faults) Reboot(machine string, away time.Duration) error {
 			m.PowerOn()
 		}
 	}
-	if !m.Stopping() { // else what stops it already decides
+	if !m.Stopping() { // a shutdown already in progress takes precedence
 		f.away[machine] = r
 	}
 	m.Shutdown(func() {
@@ -127,7 +127,7 @@ func (f *faults) Reboot(machine string, away time.Duration) error {
 	return nil
 }
 
-// Return ends the reboots that are under way: the machines start now, or as soon as they have shut down.
+// FinishReboots cuts all pending reboots short: the machines power on now, or as soon as they have shut down.
 func (f *faults) Return() {
 	for _, m := range f.cluster.dc.Machines() {
 		if r := f.away[m.Name]; r != nil {
@@ -139,7 +139,7 @@ func (f *faults) Return() {
 	}
 }
 
-// process finds a component's process on a machine.
+// findProcess returns a component's process on a running machine.
 func (f *faults) process(component, machine string) (*hardware.Process, error) {
 	m, err := f.machine(machine)
 	if err != nil {
@@ -153,7 +153,7 @@ func (f *faults) process(component, machine string) (*hardware.Process, error) {
 	return nil, fmt.Errorf("no process %s on %s", component, machine)
 }
 
-// Kill sends a component SIGKILL; its supervisor restarts it.
+// Kill sends SIGKILL to a component. Its supervisor then restarts it.
 func (f *faults) Kill(component, machine string) error {
 	p, err := f.process(component, machine)
 	if err != nil {
@@ -181,7 +181,7 @@ func (f *faults) KillPod(namespace, name string) error {
 	return fmt.Errorf("no container of pod %s/%s runs on any machine", namespace, name)
 }
 
-// Pause stops a component, or the whole machine if component is "", for d.
+// Pause suspends a component for d, or the whole machine if component is "".
 func (f *faults) Pause(component, machine string, d time.Duration) error {
 	f.lasts(d)
 	if component == "" {
@@ -215,7 +215,7 @@ func (f *faults) Pause(component, machine string, d time.Duration) error {
 	return nil
 }
 
-// Isolate cuts a machine from every other one.
+// Isolate cuts a machine off from all other machines.
 func (f *faults) Isolate(machine string) error {
 	m, err := f.machine(machine)
 	if err != nil {
@@ -226,7 +226,8 @@ func (f *faults) Isolate(machine string) error {
 	return nil
 }
 
-// Partition cuts between two groups of machines.
+// Partition blocks traffic between two groups of machines, or only from a to b if oneWay is set. With reject,
+// connections are refused instead of timing out.
 func (f *faults) Partition(a, b []string, oneWay, reject bool) error {
 	left, err := f.known(a)
 	if err != nil {
@@ -262,7 +263,7 @@ func (f *faults) Partition(a, b []string, oneWay, reject bool) error {
 	return nil
 }
 
-// known finds machines that may be off.
+// findMachines returns the named machines, whether they are on or off.
 func (f *faults) known(names []string) ([]*hardware.Machine, error) {
 	machines := make([]*hardware.Machine, 0, len(names))
 	for _, name := range names {
@@ -275,7 +276,7 @@ func (f *faults) known(names []string) ([]*hardware.Machine, error) {
 	return machines, nil
 }
 
-// SlowLink adds latency between two machines, both ways.
+// SlowLink adds latency between two machines in both directions.
 func (f *faults) SlowLink(a, b string, latency, jitter time.Duration) error {
 	m, err := f.known([]string{a, b})
 	if err != nil {
@@ -287,7 +288,7 @@ func (f *faults) SlowLink(a, b string, latency, jitter time.Duration) error {
 	return nil
 }
 
-// DropLink loses a share of the messages between two machines, both ways.
+// DropLink drops perMillion out of every million packets between two machines, in both directions.
 func (f *faults) DropLink(a, b string, perMillion int64) error {
 	m, err := f.known([]string{a, b})
 	if err != nil {
@@ -311,9 +312,9 @@ func (f *faults) Inject(machine string, fault hardware.Injection) error {
 	return nil
 }
 
-// LoseDisk replaces a machine's disk by one with nothing on it but what the machines had before they became a cluster:
-// programs and their units. What kubeadm has made is gone, as after kubeadm reset; where there is no kubeadm, whoever
-// installs the programs installs their configuration as well.
+// LoseDisk resets a machine's disk to its state before the machine joined the cluster: only programs and their units
+// remain. Everything that kubeadm created is removed, as after kubeadm reset. Without kubeadm, the configuration is
+// installed along with the programs, so it remains too.
 func (f *faults) LoseDisk(machine string) error {
 	m, err := f.known([]string{machine})
 	if err != nil {
@@ -325,7 +326,7 @@ func (f *faults) LoseDisk(machine string) error {
 	if f.cluster.spec.Install == spec.Kubeadm {
 		disk.Remove("/etc/kubernetes")
 		disk.Remove("/root")
-		disk.MakeDir(phases.ManifestDir) // of the kubelet's package
+		disk.MakeDir(phases.ManifestDir) // the kubelet package creates this directory
 	} else {
 		stays = append(stays, phases.KubeletConfig)
 	}
@@ -343,23 +344,23 @@ func (f *faults) LoseDisk(machine string) error {
 			}
 		}
 	}
-	disk.SyncAll() // a power cut brings nothing back
+	disk.SyncAll() // so that a power loss cannot bring the removed files back
 	return nil
 }
 
-// SkewClock makes a machine's wall clock jump.
+// SkewClock shifts a machine's wall clock by d.
 func (f *faults) SkewClock(machine string, d time.Duration) error {
 	m, err := f.known([]string{machine})
 	if err != nil {
 		return err
 	}
 	f.happen("machine/"+machine, "ClockJumped", "the wall clock of %s jumps by %s", machine, d)
-	m[0].Datacenter().Stir() // members of etcd compare their clocks
+	m[0].Datacenter().Stir() // wake idle etcd members, which compare their clocks
 	m[0].Clock().Skew(d)
 	return nil
 }
 
-// Heal ends network, disk and clock faults of the machines, of all if none is named.
+// Heal clears the network, disk and clock faults of the named machines, or of all machines if none is named.
 func (f *faults) Heal(machines []string) error {
 	chosen, err := f.known(machines)
 	if err != nil {

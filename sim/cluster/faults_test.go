@@ -10,7 +10,7 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// reaches reports, for a and b, whether a's packets reach b and b's reach a.
+// reachability reports whether a can reach b and whether b can reach a.
 func reaches(c *Cluster, a, b string) [2]bool {
 	left, right := c.Machine(a), c.Machine(b)
 	return [2]bool{c.dc.Reaches(left, right), c.dc.Reaches(right, left)}
@@ -57,7 +57,7 @@ func TestFaultsWithoutATargetSayWhy(t *testing.T) {
 	require.EqualError(t, c.faults.Pause("", "worker-1", time.Minute), "worker-1 is off")
 }
 
-// Nothing continues on a machine that has lost power while it was paused.
+// A machine that loses power while paused is not resumed.
 func TestAPauseEndsWithThePower(t *testing.T) {
 	c := start(t, 1, specOf(spec.Single, spec.Systemd, 1))
 	require.NoError(t, c.faults.Pause("", "worker-1", time.Minute))
@@ -68,8 +68,8 @@ func TestAPauseEndsWithThePower(t *testing.T) {
 	}
 }
 
-// With shutdownGracePeriod a reboot ends the pods first, and they are told as disrupted. Without it, the default, they
-// come back with the machine.
+// With shutdownGracePeriod set, a reboot first terminates the pods and marks them as disrupted. By default, they
+// restart with the machine instead.
 func TestRebootEndsPodsFirstWhereTheKubeletIsToldTo(t *testing.T) {
 	for _, grace := range []string{"", "shutdownGracePeriod: 30s\nshutdownGracePeriodCriticalPods: 10s\n"} {
 		c := start(t, 1, specOf(spec.Single, spec.Kubeadm, 1))

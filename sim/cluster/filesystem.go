@@ -9,11 +9,12 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the files on a machine before Kubernetes is installed: the directories, devices, sockets and files of Ubuntu
-// 24.04 that pods mount with hostPath. Leaves out: what is in /proc and /sys, symbolic links; /var/run is a directory
-// of its own name, and a hostPath below it is looked for in /run.
+// Models the files on a machine before Kubernetes is installed: the Ubuntu 24.04 directories, devices, sockets and
+// files that pods mount with hostPath. Leaves out: the contents of /proc and /sys, and symbolic links; /var/run is a
+// real directory, and a hostPath below it is looked up in /run.
 
-// directories are those of an installed system; /opt/cni, /etc/cni and containerd's are those of its packages.
+// systemDirectories lists the directories of a freshly installed OS, including those created by the CNI and containerd
+// packages.
 const directories = `/bin /boot /dev/disk/by-id /dev/disk/by-path /dev/dri /dev/mapper /dev/mqueue /dev/net
 /dev/pts /dev/shm /dev/snd /etc/apparmor.d /etc/apt /etc/cni/net.d /etc/containerd /etc/default
 /etc/init.d /etc/modprobe.d
@@ -33,13 +34,13 @@ const (
 	sockets      = "/run/dbus/system_bus_socket /run/systemd/journal/socket /run/systemd/notify /run/udev/control"
 )
 
-// nodeDirectories are made by the kubelet when it starts (pkg/kubelet/kubelet.go setupDataDirs, v1.36), or with the
-// first pod.
+// nodeDirectories lists the directories that the kubelet creates at startup (pkg/kubelet/kubelet.go setupDataDirs,
+// v1.36) or with its first pod.
 const nodeDirectories = `/var/lib/kubelet/checkpoints /var/lib/kubelet/device-plugins /var/lib/kubelet/plugins
 /var/lib/kubelet/plugins_registry /var/lib/kubelet/pod-resources /var/lib/kubelet/pods /var/log/containers
 /var/log/pods`
 
-// osRelease is /etc/os-release of Ubuntu 24.04.3, without its links to web pages.
+// osRelease is the /etc/os-release file of Ubuntu 24.04.3, without its URLs.
 const osRelease = `PRETTY_NAME="Ubuntu 24.04.3 LTS"
 NAME="Ubuntu"
 VERSION_ID="24.04"
@@ -50,7 +51,7 @@ ID_LIKE=debian
 UBUNTU_CODENAME=noble
 `
 
-// installSystem puts a machine's operating system on its disk.
+// installSystem writes the operating system's files to the machine's disk.
 func (h *host) installSystem() {
 	disk := h.machine.Disk()
 	makeAll := func(list string) {
@@ -65,13 +66,13 @@ func (h *host) installSystem() {
 		makeAll(nodeDirectories)
 		special[hardware.SocketFile] += " /run/containerd/containerd.sock"
 	}
-	for kind, list := range special { // any order: each has files of its own
+	for kind, list := range special { // any order: each kind of special file has its own paths
 		for _, path := range strings.Fields(list) {
 			h.put(path, kind)
 		}
 	}
 	id := machineID(h.Name)
-	for path, text := range map[string]string{ // any order: each is a file of its own
+	for path, text := range map[string]string{ // any order: each entry writes a different file
 		"/etc/hostname": h.Name + "\n", "/etc/os-release": osRelease, "/usr/lib/os-release": osRelease,
 		"/etc/hosts": "127.0.0.1\tlocalhost\n127.0.1.1\t" + h.Name + "\n", "/etc/machine-id": id + "\n",
 		"/var/lib/dbus/machine-id": id + "\n", "/etc/timezone": "Etc/UTC\n", "/etc/localtime": "TZif2",
@@ -83,7 +84,7 @@ func (h *host) installSystem() {
 	}
 }
 
-// machineID makes the identity in /etc/machine-id: other on every machine, and always the same there.
+// machineID returns the content of /etc/machine-id, which is unique to each machine name and deterministic.
 func machineID(name string) string {
 	return fmt.Sprintf("%016x%016x", xxhash.Sum64String(name), xxhash.Sum64String("machine-id of "+name))
 }

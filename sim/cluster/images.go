@@ -5,24 +5,25 @@ import (
 	"strings"
 )
 
-// Models which images exist: all except Kubernetes images of unknown releases, and tags that nginx and the sample of
-// Kubernetes Basics never had. Leaves out: registries, other images that do not exist.
+// Models which container images exist: all of them, except Kubernetes images of unknown releases and tags that nginx
+// and the Kubernetes Basics sample never had. Leaves out: registries, and any other nonexistent images.
 
-// The registries of Kubernetes' own images.
+// The registries of the official Kubernetes images.
 const (
 	imageRegistry    = "registry.k8s.io/"
-	oldImageRegistry = "k8s.gcr.io/" // up to v1.24
+	oldImageRegistry = "k8s.gcr.io/" // used up to v1.24
 )
 
-// nginxTag matches the tags of the official image (hub.docker.com/_/nginx): a version, or the name of a branch or a
-// base. nginx:1.161, the typing error of Kubernetes' own guide to Deployments, is none.
+// nginxTag matches the tags of the official nginx image (hub.docker.com/_/nginx): a version, a branch or a base image.
+// It does not match nginx:1.161, the deliberate typo in the Kubernetes Deployment documentation.
 var nginxTag = regexp.MustCompile(`^(v?\d+(\.\d{1,2}){0,2}|latest|stable|mainline|alpine|perl|otel|` +
 	`stretch|buster|bullseye|bookworm|trixie)(-[a-z0-9.-]+)?$`)
 
-// farFuture matches versions that nginx, with two a year, will not reach for decades. Exercises use them as wrong ones.
+// futureNginxVersion matches versions that nginx, at two per year, will not reach for decades. Exercises use them as
+// invalid tags.
 var farFuture = regexp.MustCompile(`^1\.[6-9]\d\b`)
 
-// missingImage reports an image that no registry has.
+// isMissingImage reports whether an image does not exist in any registry.
 func missingImage(image string) bool {
 	for _, registry := range []string{imageRegistry, oldImageRegistry} {
 		if name, ok := strings.CutPrefix(image, registry); ok && isComponent(name) {
@@ -32,7 +33,7 @@ func missingImage(image string) bool {
 	if strings.Contains(image, "@") {
 		return false
 	}
-	if _, tag, ok := strings.Cut(image, "/kubernetes-bootcamp:"); ok { // Kubernetes Basics updates to v10, which fails
+	if _, tag, ok := strings.Cut(image, "/kubernetes-bootcamp:"); ok { // the Kubernetes Basics tutorial updates to v10 to demonstrate a failed pull
 		return tag != "v1" && tag != "v2"
 	}
 	name := strings.TrimPrefix(strings.TrimPrefix(image, "docker.io/"), "library/")
@@ -40,8 +41,8 @@ func missingImage(image string) bool {
 	return ok && (!nginxTag.MatchString(tag) || farFuture.MatchString(tag))
 }
 
-// isComponent reports whether an image's name, without its registry, is that of a component of Kubernetes; up to v1.11
-// names end in the processor's.
+// isComponentImage reports whether an image name, without its registry, belongs to a Kubernetes component. Up to v1.11,
+// these names end in the CPU architecture.
 func isComponent(image string) bool {
 	name, _, _ := strings.Cut(image, ":")
 	name, _, _ = strings.Cut(name, "@")

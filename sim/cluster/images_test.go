@@ -14,7 +14,7 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// A static pod whose program is misspelled does not run: each start fails, the kubelet waits longer and longer.
+// A static pod with a misspelled command never runs: every start fails and the kubelet backs off.
 func TestMisspelledProgramOfAStaticPodCannotStart(t *testing.T) {
 	c := start(t, 1, specOf(spec.Single, spec.Kubeadm, 0))
 	const manifest = phases.ManifestDir + "/kube-scheduler.yaml"

@@ -16,9 +16,9 @@ import (
 	"ksim/sim/node/systemd"
 )
 
-// Where things lie that are not kubeadm's.
+// Paths of files that kubeadm does not manage.
 const (
-	etcdPkiDir    = "/etc/etcd/" // of an etcd that is a service
+	etcdPkiDir    = "/etc/etcd/" // certificates of an etcd that runs as a systemd service
 	ownKubeconfig = "/root/.kube/config"
 )
 
@@ -28,29 +28,30 @@ func (h *host) put(path string, content hardware.Content) {
 	_ = h.machine.Disk().WriteSync(path, content) // cannot fail: the disk of a new machine is empty
 }
 
-// copy copies a file from another machine.
+// copyFile copies a file from another machine.
 func (h *host) copy(from *host, path, to string) {
 	content, err := from.machine.Disk().Read(path)
 	installed(err)
 	h.put(to, content)
 }
 
-// packaged installs a service whose program is one of a package.
+// installPackagedService installs a systemd service whose executable comes from a package.
 func (h *host) packaged(name string, text []byte, program string) {
 	packages.Unpack(h.machine, program)
 	h.service(name, text)
 }
 
-// service writes a unit file and enables it.
+// installService writes a unit file and enables it.
 func (h *host) service(name string, text []byte) {
 	if h.startLimit > 0 {
 		text = bytes.Replace(text, []byte("[Unit]\n"), fmt.Appendf(nil, "[Unit]\nStartLimitBurst=%d\n", h.startLimit), 1)
 	}
 	h.write(systemd.UnitDir+"/"+name+".service", text)
-	_ = h.init.Enable(name) // cannot fail: the file is ours and just written
+	_ = h.init.Enable(name) // cannot fail: the unit file was just written
 }
 
-// installControlPlane installs a control plane: as static pods, or the same commands as services.
+// installControlPlane installs the control plane components, either as static pods or as systemd services with the same
+// commands.
 func (c *Cluster) installControlPlane(h *host) {
 	c.credentials(h)
 	if c.spec.Install == spec.Kubeadm {
@@ -66,15 +67,15 @@ func (c *Cluster) installControlPlane(h *host) {
 	}
 }
 
-// installBinary installs a component as a service, with the unit of the common installation from binaries (Kubernetes
-// the Hard Way).
+// installBinary installs a component as a systemd service, with the unit typical of an installation from binaries
+// (Kubernetes the Hard Way).
 func (c *Cluster) installBinary(h *host, pod *phases.StaticPod, settings ...string) {
 	packages.InstallBinaries(h.machine, c.release, pod.Component)
 	h.service(pod.Component, unitText(pod.Component, execStart(packages.BinDir, pod.Command),
 		append(settings, "Restart=on-failure", "RestartSec=5")...))
 }
 
-// installEtcd installs a member of etcd as a service. Such members begin together, as one new cluster.
+// installEtcd installs an etcd member as a systemd service. All such members bootstrap together as one new cluster.
 func (c *Cluster) installEtcd(h *host) {
 	n, local := c.node(h), &config.LocalEtcd{}
 	n.Cluster = &config.Cluster{Etcd: config.Etcd{Local: local}}
@@ -89,7 +90,7 @@ func (c *Cluster) installEtcd(h *host) {
 	c.installBinary(h, n.Etcd(peers(c.members()), "new"), settings...)
 }
 
-// etcdCertificates writes the certificates of an etcd that kubeadm has not installed.
+// writeEtcdCertificates writes the certificates for an etcd that kubeadm does not manage.
 func (h *host) etcdCertificates() {
 	installed(pki.Issue(h.machine, etcdPkiDir+"ca", pki.EtcdAuthority, pki.EtcdAuthority))
 	installed(pki.Issue(h.machine, etcdPkiDir+"etcd-server", h.Name, pki.EtcdAuthority))
@@ -104,14 +105,14 @@ func (c *Cluster) installKubelet(h *host) {
 			taints = append(taints, key+"=:NoSchedule")
 		}
 	}
-	if c.spec.Install != spec.Kubeadm { // else its package names them
+	if c.spec.Install != spec.Kubeadm { // with kubeadm, the package's systemd drop-in sets these flags
 		flags = []string{"kubeconfig=" + phases.KubeletConf, "config=" + phases.KubeletConfig}
 	}
 	if h.Zone != "" {
 		labels["topology.kubernetes.io/zone"] = h.Zone
 	}
 	if h.worker != nil {
-		for k, v := range h.worker.Labels { // any order: a map again
+		for k, v := range h.worker.Labels { // any order: entries are copied into another map
 			labels[k] = v
 		}
 		for _, t := range h.worker.Taints {
@@ -131,20 +132,20 @@ func (c *Cluster) installKubelet(h *host) {
 		h.write(phases.KubeletConfig, []byte(packages.KubeletConfig))
 	}
 	packages.Install(h.machine, c.release, "kubeadm", "kubectl", "kubelet")
-	h.machine.Disk().MakeDir(phases.ManifestDir) // its package does
+	h.machine.Disk().MakeDir(phases.ManifestDir) // the kubelet package creates this directory
 	h.packaged("containerd", unitText("containerd container runtime", "/usr/bin/containerd", "Restart=always",
 		"RestartSec=5"), "/usr/bin/containerd")
 	h.kubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.Install == spec.Kubeadm)
 	h.write("/etc/cni/net.d/10-bridge.conflist", fmt.Appendf(nil, bridge, h.runtime.PodCIDR()))
 	if c.spec.Addons {
-		return // kube-proxy is a DaemonSet
+		return // with add-ons, kube-proxy runs as a DaemonSet
 	}
-	// Without kubeadm's add-ons a scenario's pods are those that its author has asked for. Until somebody installs them,
-	// kube-proxy is a service of the machine.
+	// Without kubeadm's add-ons, a scenario contains only the pods that its author asked for. kube-proxy then runs as a
+	// systemd service until someone installs the add-on.
 	c.installProxy(h)
 }
 
-// installProxy installs kube-proxy as a service of the machine.
+// installProxy installs kube-proxy as a systemd service.
 func (c *Cluster) installProxy(h *host) {
 	installed(c.node(h).ProxyIdentity(controlplane.FirstAuthority))
 	proxy := phases.CommandLine("kube-proxy", c.spec.Flags["kube-proxy"], "kubeconfig="+phases.ProxyConf,
@@ -153,7 +154,8 @@ func (c *Cluster) installProxy(h *host) {
 		"RestartSec=5"), packages.BinDir+"kube-proxy")
 }
 
-// bridge is the plugin that gives pods addresses of their machine's range (cni.dev, plugins/main/bridge).
+// bridgeCNIConfig is the configuration of the CNI plugin that assigns pod IPs from the machine's range (cni.dev,
+// plugins/main/bridge).
 const bridge = `{
   "cniVersion": "1.0.0",
   "name": "bridge",
@@ -174,7 +176,7 @@ const bridge = `{
 }
 `
 
-// kubeletDropIn is what kubeadm's package adds to the kubelet's unit (kubernetes/release,
+// kubeletDropIn is the systemd drop-in that the kubeadm package adds to the kubelet's unit (kubernetes/release,
 // cmd/krel/templates/latest/kubeadm/10-kubeadm.conf).
 const kubeletDropIn = `# Note: This dropin only works with kubeadm and kubelet v1.11+
 [Service]
@@ -193,9 +195,10 @@ ExecStart=
 ExecStart=/usr/bin/kubelet $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
 `
 
-// kubeletService installs the kubelet: with its package and kubeadm's, or from a binary.
+// installKubeletService installs the kubelet's unit, either from the kubelet and kubeadm packages or for a standalone
+// binary.
 func (h *host) kubeletService(argv []string, kubeadm bool) {
-	// The unit of the Debian package: Restart=always, StartLimitInterval=0, RestartSec=10.
+	// As in the Debian package's unit: Restart=always, StartLimitInterval=0, RestartSec=10.
 	unit := func(start string) []byte {
 		return unitText("kubelet: The Kubernetes Node Agent", start, "Restart=always", "StartLimitInterval=0",
 			"RestartSec=10")
@@ -211,7 +214,7 @@ func (h *host) kubeletService(argv []string, kubeadm bool) {
 
 func joinSorted(labels map[string]string) string {
 	pairs := make([]string, 0, len(labels))
-	for k, v := range labels { // any order: sorted below
+	for k, v := range labels { // any order: the pairs are sorted below
 		pairs = append(pairs, k+"="+v)
 	}
 	sort.Strings(pairs)
@@ -231,14 +234,14 @@ func (c *Cluster) installAdmin(h *host) {
 	}
 }
 
-// unitText writes a service's unit file; settings are further lines of its [Service] section.
+// unitText returns the text of a systemd unit file. settings are extra lines for its [Service] section.
 func unitText(description, execStart string, settings ...string) []byte {
 	return []byte(fmt.Sprintf("[Unit]\nDescription=%s\n\n[Service]\nExecStart=%s\n%s\n\n"+
 		"[Install]\nWantedBy=multi-user.target\n",
 		description, execStart, strings.Join(settings, "\n")))
 }
 
-// execStart writes a command as a unit file does, a flag a line.
+// execStart formats a command for a unit file, with one flag per line.
 func execStart(dir string, argv []string) string {
 	return dir + strings.Join(argv, " \\\n  ")
 }

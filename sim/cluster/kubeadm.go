@@ -20,20 +20,21 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models how a cluster is made with kubeadm (kubernetes.io, "Creating Highly Available Clusters with kubeadm"): init on
-// the first control plane node, then one join after the other, with certificates that were copied by hand. The phases
-// are those of the typed commands. Leaves out: the waiting between them. Files and etcd's data are written before the
-// machines are switched on, and the objects are stored when the API answers; so any member of etcd may lead first.
+// Models how a cluster is created with kubeadm (kubernetes.io, "Creating Highly Available Clusters with kubeadm"): init
+// on the first control plane node, then one join after another, with manually copied certificates, using the same
+// phases as the interactive kubeadm commands. Leaves out: the waits between phases. Files and etcd data are written
+// before the machines power on and objects are created once the API responds, so any etcd member may become the first
+// leader.
 
-// installed stops at an error of the installation. There is none, because the disks of new machines are empty.
+// mustSucceed asserts that an installation step did not fail. None can, because the disks of new machines are empty.
 func installed(err error) { sim.Assert(err == nil, "the installation: %v", err) }
 
-// configuration is what kubeadm init was told.
+// kubeadmConfig returns the ClusterConfiguration that kubeadm init would have been given.
 func (c *Cluster) configuration() *config.Cluster {
 	made := &config.Cluster{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.Endpoint(),
 		Networking: config.Networking{PodSubnet: "10.244.0.0/16"}}
 	if !c.stacked() {
-		endpoints := []any{phases.ClientURL("127.0.0.1")} // a service of the same machine
+		endpoints := []any{phases.ClientURL("127.0.0.1")} // etcd runs as a systemd service on the same machine
 		if c.spec.Topology == spec.External {
 			endpoints = nil
 			for _, h := range c.members() {
@@ -49,23 +50,23 @@ func (c *Cluster) configuration() *config.Cluster {
 	if made.Etcd.Local != nil {
 		args["etcd"] = &made.Etcd.Local.ExtraArgs
 	}
-	for component, to := range args { // any order: each its own
+	for component, to := range args { // any order: each component's flags are set independently
 		to.Flags = slices.Clone(c.spec.Flags[component])
 	}
 	return made
 }
 
-// stacked reports whether kubeadm has installed etcd.
+// hasKubeadmEtcd reports whether etcd is stacked on the control plane and managed by kubeadm.
 func (c *Cluster) stacked() bool {
 	return c.spec.Install == spec.Kubeadm && c.spec.Topology != spec.External
 }
 
-// members returns the machines that have a member of etcd.
+// etcdHosts returns the machines that run an etcd member.
 func (c *Cluster) members() []*host {
 	return slices.DeleteFunc(slices.Clone(c.core), func(h *host) bool { return !h.Member })
 }
 
-// peers returns the members on these machines, as --initial-cluster names them.
+// initialClusterPeers returns the NAME=URL entries of --initial-cluster for the given machines.
 func peers(hosts []*host) (list []string) {
 	for _, h := range hosts {
 		list = append(list, h.Name+"="+phases.PeerURL(h.Name))
@@ -73,7 +74,7 @@ func peers(hosts []*host) (list []string) {
 	return list
 }
 
-// node returns what kubeadm knows on a machine.
+// kubeadmNode returns the context for running kubeadm's phases on a machine.
 func (c *Cluster) node(h *host) *phases.Node {
 	n := &phases.Node{Machine: h.machine, Kubeadm: c.release, Release: c.release, Server: c.server(h),
 		First: h == c.hosts[0] && c.spec.Install == spec.Kubeadm}
@@ -83,7 +84,8 @@ func (c *Cluster) node(h *host) *phases.Node {
 	return n
 }
 
-// credentials writes the certificates and kubeconfig files of a control plane, with the dates of the cluster's age.
+// writeCredentials writes the certificates and kubeconfig files of a control plane node, backdated by the cluster's
+// age.
 func (c *Cluster) credentials(h *host) {
 	n, first := c.node(h), c.hosts[0]
 	h.machine.Clock().Skew(-c.spec.Age)
@@ -102,16 +104,17 @@ func (c *Cluster) credentials(h *host) {
 	h.copy(h, phases.AdminConf, ownKubeconfig)
 }
 
-// authority returns the certificate of the cluster's authority.
+// caCertificate returns the cluster's CA certificate.
 func (c *Cluster) authority() hardware.Certificate {
 	authority, err := c.node(c.hosts[0]).Authority()
 	installed(err)
 	return authority
 }
 
-// installStaticPods writes the manifests of a control plane node: those of init on the first, those of join on others.
-// The controller manager and the scheduler come when what they read at their start can be read, at each API server and
-// where their kubeconfigs lead, so that they do not restart until then. A manifest that is there by then stays.
+// installStaticPods writes a control plane node's manifests, as kubeadm init does on the first node and kubeadm join on
+// the others. The controller manager and scheduler manifests are held back until the data they read at startup is
+// available from every API server and from their kubeconfig's endpoint, so that they do not crash-loop. A manifest that
+// exists by then is kept.
 func (c *Cluster) installStaticPods(h *host) {
 	n := c.node(h)
 	pods := n.Pods()
@@ -131,8 +134,8 @@ func (c *Cluster) installStaticPods(h *host) {
 			}
 		}
 		for _, server := range servers {
-			// The controller manager exits if this lookup is refused. The administrator is no stand-in for it: as a
-			// member of system:masters (before v1.29), it is let in before the server has loaded its roles.
+			// The controller manager exits if this read is denied, so test it as that user. The administrator would not do:
+			// before v1.29 it is in system:masters and is authorized before the server has loaded its RBAC roles.
 			i.untilAs("system:kube-controller-manager", server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps,
 				Namespace: metav1.NamespaceSystem, Name: "extension-apiserver-authentication"})
 		}
@@ -144,7 +147,8 @@ func (c *Cluster) installStaticPods(h *host) {
 	})
 }
 
-// joinEtcd leaves the data directories of a stacked etcd as the joins do. A single member makes its own.
+// writeJoinedEtcdData writes the data directories of a stacked etcd as they would be after all nodes have joined. A
+// single member initializes its own.
 func (c *Cluster) joinEtcd() {
 	if !c.stacked() || c.spec.ControlPlanes == 1 {
 		return
@@ -156,17 +160,18 @@ func (c *Cluster) joinEtcd() {
 	raft.WriteJoined(c.kernel, c.release.EtcdVersion(), c.kernel.Wall(0).Add(-c.spec.Age), joined)
 }
 
-// markEvery is how often kubeadm looks for the Node (kubeadmconstants.KubernetesAPICallRetryInterval, v1.36).
+// installRetryInterval is how often kubeadm retries an API call (kubeadmconstants.KubernetesAPICallRetryInterval,
+// v1.36).
 const markEvery = 500 * time.Millisecond
 
-// installer is the process kubeadm of a machine's first boot.
+// installer is the kubeadm process that runs during a machine's first boot.
 type installer struct {
 	cluster *Cluster
 	process *hardware.Process
 	proc    *sim.Proc
 }
 
-// atFirstBoot runs a part of the installation on a machine when it has booted for the first time.
+// atFirstBoot runs an installation step on a machine after its first boot.
 func (c *Cluster) atFirstBoot(h *host, install func(*installer)) {
 	h.machine.OnBoot(func() {
 		if h.machine.Boots() > 1 {
@@ -181,10 +186,10 @@ func (c *Cluster) atFirstBoot(h *host, install func(*installer)) {
 	})
 }
 
-// until repeats a request as the administrator until a server has accepted it.
+// retry sends a request as the administrator until the server accepts it.
 func (i *installer) until(server string, r *api.Request) { i.untilAs("kubernetes-admin", server, r) }
 
-// untilAs repeats a request as the given user until a server has accepted it.
+// retryAs sends a request as the given user until the server accepts it.
 func (i *installer) untilAs(user, server string, r *api.Request) {
 	client := i.cluster.Client(i.process, controlplane.ClientConfig{Server: server, User: user,
 		UserAgent: "kubeadm/" + i.cluster.release.Version()})
@@ -197,19 +202,20 @@ func (i *installer) untilAs(user, server string, r *api.Request) {
 	}
 }
 
-// defaultClass is the StorageClass of claims that name none. Its disks are made for the first pod that uses them, as
-// the default classes of the large clouds do.
+// defaultStorageClass returns the cluster's default StorageClass. Like those of the major clouds, it provisions a disk
+// when the first pod uses it.
 func defaultClass() *storagev1.StorageClass {
 	return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "standard",
 		Annotations: map[string]string{api.DefaultClassAnnotation: "true"}}, Provisioner: "disk.csi.ksim.dev",
 		VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
 }
 
-// tokenTerm is the --token-ttl of the installation. chosen: it needs the token only for its own joins.
+// bootstrapTokenTTL is the --token-ttl of the installation. It is arbitrarily short, because the token is needed only
+// for the initial joins.
 const tokenTerm = time.Hour
 
-// finishCluster sends the requests of kubeadm's phases upload-config, mark-control-plane and bootstrap-token, and
-// creates the default StorageClass that most distributions bring.
+// finishCluster sends the requests of kubeadm's upload-config, mark-control-plane and bootstrap-token phases, and
+// creates the default StorageClass that most distributions include.
 func (c *Cluster) finishCluster(admin *host) {
 	requests := []*api.Request{phases.Create(api.StorageClasses, defaultClass())}
 	if c.spec.Install == spec.Kubeadm {
@@ -218,7 +224,7 @@ func (c *Cluster) finishCluster(admin *host) {
 		requests = append(requests, phases.Create(api.ConfigMaps, own), phases.Create(api.ConfigMaps, kubelets))
 		bootstrap, err := n.Bootstrap(n.NewToken(), tokenTerm-c.spec.Age)
 		installed(err)
-		if c.spec.Age >= tokenTerm || c.spec.Restored != nil { // the token has expired, and was deleted
+		if c.spec.Age >= tokenTerm || c.spec.Restored != nil { // the bootstrap token would already have expired and been deleted
 			bootstrap = bootstrap[1:]
 		}
 		for _, h := range c.core {
@@ -230,7 +236,7 @@ func (c *Cluster) finishCluster(admin *host) {
 		requests = append(requests, bootstrap...)
 	}
 	c.atFirstBoot(admin, func(i *installer) {
-		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.KubeVIP { // it gets no Lease before there is a binding
+		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.KubeVIP { // kube-vip cannot acquire its Lease until the admin ClusterRoleBinding exists
 			first := slices.IndexFunc(requests, func(r *api.Request) bool { return r.Resource == api.ClusterRoleBindings })
 			i.until("https://"+c.hosts[0].Name+":6443", requests[first])
 			requests = slices.Delete(requests, first, first+1)

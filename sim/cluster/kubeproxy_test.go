@@ -12,7 +12,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// The rules of a Service follow its endpoints, outlive kube-proxy and the API, grow stale, and do not outlive a boot.
+// A Service's rules follow its endpoints and survive the loss of kube-proxy and the API server, becoming stale. They do
+// not survive a reboot.
 func TestRulesOfAServiceFreezeWithTheControlPlane(t *testing.T) {
 	c := start(t, 1, specOf(spec.Single, spec.Kubeadm, 2))
 	web := deployment("web", 2)

@@ -9,42 +9,43 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// listing is a resource's objects as an observer last saw them, by key of etcd, and what has changed since: who looks
-// once a second at ten thousand pods pays for the few that have changed.
+// objectCache holds the decoded objects of one resource, sorted by etcd key, and the changes not yet applied to them.
+// An observer that polls ten thousand pods every second pays only for the few that changed.
 type listing struct {
-	stored  []*mvcc.KeyValue // that the objects were decoded from
+	stored  []*mvcc.KeyValue // the etcd entries that objects were decoded from
 	objects []api.Object
-	changed []*mvcc.KeyValue // Version 0: deleted
-	events  bool             // the resource is Events
+	changed []*mvcc.KeyValue // pending changes; Version 0 marks a deletion
+	events  bool             // the cached resource is Events
 
-	followed bool           // somebody wants to know what has changed
-	first    uint64         // position of the first of told
-	told     []truth.Change // the last changes that were taken in
+	followed bool           // an observer has called since, so applied changes are logged
+	first    uint64         // position of the first entry in changeLog
+	told     []truth.Change // the most recently applied changes
 }
 
-// chosen: when that many changes lie there, and more than there are objects, nobody looks any more.
+// maxPendingChanges is the backlog at which a cache is dropped, provided the backlog also exceeds the number of
+// objects. A heuristic: by then nobody is reading the cache.
 const manyChanges = 1 << 10
 
-// note keeps a change for when somebody looks; false says that the listing is better made anew. Event objects are more
-// than all others and seldom looked at, so their listing is given up early.
+// enqueue queues a change until the next read. It returns false if rebuilding the cache would be cheaper. Events are
+// numerous and rarely read, so their cache is dropped sooner.
 func (l *listing) note(kv *mvcc.KeyValue) bool {
 	l.changed = append(l.changed, kv)
 	return len(l.changed) <= manyChanges || !l.events && len(l.changed) <= len(l.objects)
 }
 
-// update takes the changes in, where they are: a list that was given out holds only until the next event. decode gets
-// the state before, too, if there is one.
+// update applies the pending changes in place, so a previously returned list is valid only until the next event. decode
+// also receives the previous entry and object, if any.
 func (l *listing) update(decode func(kv, was *mvcc.KeyValue, before api.Object) api.Object) {
 	if len(l.changed) == 0 {
 		return
 	}
 	slices.SortStableFunc(l.changed, byKey)
-	var stored []*mvcc.KeyValue // of keys that are new, and their objects
+	var stored []*mvcc.KeyValue // entries with new keys, parallel to objects
 	var objects []api.Object
 	gone := false
 	for i, kv := range l.changed {
 		if i+1 < len(l.changed) && l.changed[i+1].Name() == kv.Name() {
-			continue // the last change of a key counts
+			continue // only the last change to a key matters
 		}
 		at, there := slices.BinarySearchFunc(l.stored, kv, byKey)
 		var object api.Object
@@ -75,7 +76,8 @@ func (l *listing) update(decode func(kv, was *mvcc.KeyValue, before api.Object) 
 
 func byKey(a, b *mvcc.KeyValue) int { return strings.Compare(a.Name(), b.Name()) }
 
-// chosen: who follows looks after every event, and few change so much.
+// maxChangeLog limits the length of an objectCache's change log. A heuristic: followers read it after every event, and
+// few events change this many objects.
 const maxTold = 1 << 12
 
 func (l *listing) tell(was, is api.Object) {
@@ -90,7 +92,8 @@ func (l *listing) tell(was, is api.Object) {
 	l.told = append(l.told, truth.Change{Was: was, Is: is})
 }
 
-// since returns what was taken in after a position, and the position now.
+// since returns the changes applied after position, and the current position. known is false if the log does not cover
+// position.
 func (l *listing) since(position uint64) (changes []truth.Change, now uint64, known bool) {
 	now = l.first + uint64(len(l.told))
 	if !l.followed || position < l.first || position > now {
@@ -100,7 +103,7 @@ func (l *listing) since(position uint64) (changes []truth.Change, now uint64, kn
 	return l.told[position-l.first:], now, true
 }
 
-// compact removes the places of objects that are gone.
+// compact removes the slots of deleted objects.
 func (l *listing) compact() {
 	n := 0
 	for i, object := range l.objects {
@@ -114,7 +117,7 @@ func (l *listing) compact() {
 	l.stored, l.objects = l.stored[:n], l.objects[:n]
 }
 
-// merge adds objects of keys that are new and sorted, from the end, so that each object moves once.
+// merge inserts sorted entries with new keys. It works backward so that each existing object moves only once.
 func (l *listing) merge(stored []*mvcc.KeyValue, objects []api.Object) {
 	end := len(l.objects)
 	l.stored, l.objects = append(l.stored, stored...), append(l.objects, objects...)
@@ -127,15 +130,15 @@ func (l *listing) merge(stored []*mvcc.KeyValue, objects []api.Object) {
 	}
 }
 
-// Objects returns the objects of a resource as they stand in the most advanced member's store.
+// Objects returns the objects of a resource from the store of the most up-to-date etcd member.
 func (w *world) Objects(res *api.Resource) []api.Object { return w.listing(res).objects }
 
-// Since returns what has changed in Objects since a position.
+// Since returns the changes to Objects since the given position; see truth.World.
 func (w *world) Since(res *api.Resource, position uint64) (changes []truth.Change, now uint64, known bool) {
 	return w.listing(res).since(position)
 }
 
-// listing returns a resource's objects as they are now.
+// cacheOf returns the up-to-date object cache of a resource.
 func (w *world) listing(res *api.Resource) *listing {
 	decode := func(kv, was *mvcc.KeyValue, object api.Object) api.Object {
 		before := api.Stored{Object: object}
@@ -152,7 +155,7 @@ func (w *world) listing(res *api.Resource) *listing {
 	list := place.list
 	if list == nil {
 		w.listings++
-		list = &listing{events: res == api.Events, first: w.listings << 32} // no position of one is one of another
+		list = &listing{events: res == api.Events, first: w.listings << 32} // gives each cache a disjoint range of positions
 		place.list = list
 		if w.newest != nil {
 			w.newest.Each(res.Prefix, func(kv *mvcc.KeyValue) bool {

@@ -15,8 +15,8 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// Whatever changes between two looks, a listing is what a map of the objects, sorted by key, would be, and so is what
-// somebody has who is told only of changes.
+// After any sequence of changes, the cache must match a sorted map of the objects, and so must the state of a follower
+// that sees only the change log.
 func TestListingFollowsChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := &listing{first: 1}
@@ -45,7 +45,7 @@ func TestListingFollowsChanges(t *testing.T) {
 			}
 			l.update(decode)
 			var want, have []string
-			for key, at := range model { // any order: sorted below
+			for key, at := range model { // any order: the names are sorted below
 				want = append(want, fmt.Sprintf("%s@%d", key, at))
 			}
 			slices.Sort(want)
@@ -75,7 +75,7 @@ func TestListingFollowsChanges(t *testing.T) {
 	})
 }
 
-// Each key of etcd belongs to one resource, so that the first that fits is the one.
+// Each etcd key must belong to exactly one resource, so that the first matching prefix is the right one.
 func TestResourcesLieApart(t *testing.T) {
 	prefixes := map[string]string{}
 	for _, res := range api.Resources() {

@@ -8,28 +8,29 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models the writes that a larger and busier cluster sends to etcd: each node renews its Lease every 10 s and posts its
-// status every 5 minutes, and applications write as often as the spec says. Each write comes at a random moment of its
-// second. Leaves out: their way through the API servers, the objects themselves, the reads and watches that go with
-// them, and the time that processors need.
+// Models the etcd write load of a larger, busier cluster: each node renews its Lease every 10s and posts its status
+// every 5 minutes, and applications write at the rate given in the spec. Each write occurs at a random time within its
+// second. Leaves out: the writes' path through the API servers, the objects themselves, the accompanying reads and
+// watches, and CPU time.
 
 const (
 	loadPrefix   = "/ksim/load/"
-	loadKeys     = 1000 // chosen, as is the size: about that of a Lease
+	loadKeys     = 1000 // an arbitrary key count; loadBytes is roughly the size of a Lease
 	loadBytes    = 512
-	loadTimeout  = 10 * time.Second    // chosen: a kubelet gives up the renewal of its Lease after that
-	statusPeriod = 300                 // seconds: the kubelet's nodeStatusReportFrequency
-	perNode      = statusPeriod/10 + 1 // writes in such a period
+	loadTimeout  = 10 * time.Second    // a heuristic: the time after which a kubelet abandons a Lease renewal
+	statusPeriod = 300                 // the kubelet's nodeStatusReportFrequency, in seconds
+	perNode      = statusPeriod/10 + 1 // Lease and status writes per node in one statusPeriod
 )
 
-// installLoad has the administrator's machine, which does not fail, send the load to all members in turn.
+// installLoad makes the administrator's machine, which never fails, send the background write load to the etcd members
+// in turn.
 func (c *Cluster) installLoad(h *host) {
 	load := c.spec.Load
 	perPeriod := load.Writes*statusPeriod + max(load.Nodes-c.spec.Nodes(), 0)*perNode
 	if perPeriod == 0 {
 		return
 	}
-	config := raft.ClientConfig{KeepAliveTime: 30 * time.Second, KeepAliveTimeout: 10 * time.Second} // an API server's
+	config := raft.ClientConfig{KeepAliveTime: 30 * time.Second, KeepAliveTimeout: 10 * time.Second} // the same keepalive settings as an API server's etcd client
 	for _, member := range c.hosts {
 		if member.Member {
 			config.Endpoints = append(config.Endpoints, member.Name+":2379")
@@ -40,7 +41,7 @@ func (c *Cluster) installLoad(h *host) {
 	})
 }
 
-// sendLoad sends that many writes in each statusPeriod. No write waits for another one, and none is repeated.
+// sendLoad sends perPeriod writes in each statusPeriod. Writes are concurrent and are never retried.
 func sendLoad(p *hardware.Process, client *raft.Client, perPeriod int) {
 	random, due := p.Kernel().Rand("load"), 0
 	write := func() {

@@ -13,7 +13,7 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// unplayed starts those parts of a container's program that ksim models.
+// startStandIns starts whatever ksim models of a container whose real program it does not run.
 func (c *Cluster) unplayed(container *containerd.Container) {
 	if strings.HasPrefix(path.Base(container.Image), "metrics-server") {
 		container.Accompany(func(p *hardware.Process) func(*hardware.Call) bool { return c.serveMetrics(p, container) })
@@ -22,8 +22,8 @@ func (c *Cluster) unplayed(container *containerd.Container) {
 	c.makeSecrets(container)
 }
 
-// serveMetrics runs the metrics server of a container. In the copy of a real cluster it measures nothing: the copy has
-// none of the real load, and its autoscalers would remove all replicas that they may.
+// serveMetrics runs the metrics server in a container. In a copy of a real cluster it serves no metrics, because the
+// copy has none of the real load and its autoscalers would scale everything down to the minimum.
 func (c *Cluster) serveMetrics(p *hardware.Process, container *containerd.Container) func(*hardware.Call) bool {
 	answer := func(call *hardware.Call, _ metrics.Query) {
 		call.Fail(apierrors.NewServiceUnavailable("ksim does not know the load of the cluster that this one is a copy of"))

@@ -17,19 +17,21 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models a network plugin that enforces NetworkPolicies (kubernetes.io/docs/concepts/services-networking/
-// network-policies, v1.36). A new connection must be allowed out of the pod that opens it and into the pod that it
-// reaches after a Service's address was translated; otherwise its packets are dropped. A pod's own node always reaches
-// it, and pods with hostNetwork count as their nodes. Leaves out: the plugin's agents (a policy holds on all nodes as
-// soon as it is stored), connections that are open already, masquerading at node ports, policies of plugins' own kinds.
+// Models a network plugin that enforces NetworkPolicies
+// (kubernetes.io/docs/concepts/services-networking/network-policies, v1.36). A new connection must be allowed as egress
+// from the source pod and as ingress to the destination pod, after Service address translation; otherwise its packets
+// are dropped. A pod's own node can always reach it, and hostNetwork pods count as their nodes. Leaves out: the
+// plugin's agents (a policy takes effect on all nodes as soon as it is stored), established connections, masquerading
+// at node ports and plugin-specific policy kinds.
 
-// party is one end of a connection.
+// flowEndpoint is one end of a connection.
 type party struct {
 	ip  netip.Addr
-	pod *corev1.Pod // nil: a machine, or something outside
+	pod *corev1.Pod // nil for a machine or an address outside the cluster
 }
 
-// filter decides whether the packets of a new connection pass. If not, by is the write of a policy that isolates a pod.
+// filterFlow reports whether NetworkPolicies allow a new connection. If they do not, by is the trace event that wrote
+// the isolating policy.
 func (c *Cluster) filter(f hardware.Flow) (passes bool, by sim.EventID) {
 	policies := c.world.Objects(api.NetworkPolicies)
 	if len(policies) == 0 || f.Source == f.Destination || c.kernel.Broken("NetworkPolicy") {
@@ -47,17 +49,17 @@ func (c *Cluster) filter(f hardware.Flow) (passes bool, by sim.EventID) {
 	return false, api.CauseOf(c.kernel, isolating)
 }
 
-// hadOtherAddress reports whether a machine is a control plane in the copy of a real cluster. The policies of that
-// cluster admit its API servers by addresses that the copy does not have.
+// isCopiedControlPlane reports whether a machine is a control plane node in a copy of a real cluster. That cluster's
+// policies allow its API servers by IP addresses that the copy does not have.
 func (c *Cluster) hadOtherAddress(m *hardware.Machine) bool {
 	h := c.byName[m.Name]
 	return c.spec.Restored != nil && h != nil && h.Role == spec.RoleControlPlane
 }
 
-// partyAt finds what has an address behind a machine. Without a machine it is the DNS of a cluster that has no CoreDNS,
-// which stands for kubeadm's pods.
+// endpointAt returns the pod or machine that has the given address on machine m. A nil machine denotes the built-in DNS
+// of a cluster without CoreDNS, which stands in for kubeadm's CoreDNS pods.
 func (c *Cluster) partyAt(m *hardware.Machine, address string) party {
-	ip, _ := netip.ParseAddr(address) // one that is none lies in no ipBlock
+	ip, _ := netip.ParseAddr(address) // an invalid address matches no ipBlock
 	if m == nil {
 		return party{ip, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem,
 			Labels: map[string]string{"k8s-app": "kube-dns"}}, Spec: corev1.PodSpec{Containers: []corev1.Container{{
@@ -74,15 +76,15 @@ func (c *Cluster) partyAt(m *hardware.Machine, address string) party {
 	return party{ip: ip}
 }
 
-// policyJudge holds one connection against policies.
+// policyEvaluator evaluates NetworkPolicies for one connection.
 type policyJudge struct {
 	cluster *Cluster
 	flow    hardware.Flow
-	to      *corev1.Pod // gives names of ports their numbers; nil: the destination is no pod
+	to      *corev1.Pod // the destination pod, used to resolve named ports; nil if the destination is not a pod
 }
 
-// isolating returns a policy that isolates a pod in one direction, unless a rule of any policy allows the connection
-// with the other party; nil: it passes.
+// blockingPolicy returns a policy that isolates pod in the given direction. It returns nil if there is none, or if any
+// policy has a rule that allows the connection with other.
 func (j *policyJudge) isolating(policies []api.Object, direction networkingv1.PolicyType, pod *corev1.Pod,
 	other party) (found *networkingv1.NetworkPolicy) {
 	for _, obj := range policies {
@@ -117,7 +119,7 @@ func matches(selector *metav1.LabelSelector, set map[string]string) bool {
 	return err == nil && s.Matches(labels.Set(set))
 }
 
-// isPeer reports whether an entry of from or to in a policy means the other party.
+// matchesPeer reports whether a policy's from or to entry matches the other end of the connection.
 func (j *policyJudge) isPeer(peer networkingv1.NetworkPolicyPeer, in *networkingv1.NetworkPolicy, other party) bool {
 	holds := func(cidr string) bool {
 		prefix, err := netip.ParsePrefix(cidr)
@@ -136,7 +138,7 @@ func (j *policyJudge) isPeer(peer networkingv1.NetworkPolicyPeer, in *networking
 	})
 }
 
-// isPort reports whether an entry of ports means the port that the connection goes to.
+// matchesPort reports whether a policy's ports entry matches the connection's destination port.
 func (j *policyJudge) isPort(port networkingv1.NetworkPolicyPort) bool {
 	protocol, number := corev1.Protocol(j.flow.Protocol), int32(j.flow.Port)
 	switch {

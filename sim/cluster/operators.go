@@ -18,24 +18,24 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models what three operators that ksim does not run are installed for: cert-manager, External Secrets and Sealed
-// Secrets make a Secret of each of their custom resources (cert-manager.io/docs/usage/certificate,
-// external-secrets.io/latest/api/externalsecret, github.com/bitnami-labs/sealed-secrets). Leaves out: the content of
-// these Secrets, except for the keys that the custom resource names, issuers and stores, Secrets that are deleted
-// later, and all other operators.
+// Models the main effect of three operators that ksim does not run: cert-manager, External Secrets and Sealed Secrets
+// each create a Secret for every one of their custom resources (cert-manager.io/docs/usage/certificate,
+// external-secrets.io/latest/api/externalsecret, github.com/bitnami-labs/sealed-secrets). Leaves out: the contents of
+// these Secrets other than the keys that the custom resource names, issuers and stores, Secrets that are deleted later,
+// and all other operators.
 
-// secretMaker is an operator that makes a Secret of each of its custom resources.
+// secretOperatorSpec describes an operator that creates a Secret for each of its custom resources.
 type secretMaker struct {
-	image      string   // a part of its image's name
-	definition string   // of the custom resource
-	name       []string // the field that names the Secret; absent: it is called like the custom resource
+	image      string   // substring that identifies the operator's image
+	definition string   // name of the CRD that the operator watches
+	name       []string // path of the field that names the Secret; if unset, the custom resource's name is used
 	kind       corev1.SecretType
 	keys       func(spec map[string]any) []string
-	owned      bool // the Secret goes with the custom resource
+	owned      bool // the Secret is owned by, and deleted with, the custom resource
 	done       map[string]any
 }
 
-// secretMakers are the operators that are known.
+// secretOperators lists the operators that ksim simulates.
 var secretMakers = [...]secretMaker{
 	{image: "cert-manager-controller", definition: "certificates.cert-manager.io", name: []string{"spec", "secretName"},
 		kind: corev1.SecretTypeTLS, keys: func(map[string]any) []string { return []string{"ca.crt", "tls.crt", "tls.key"} },
@@ -65,19 +65,20 @@ func keysOfSealed(spec map[string]any) []string {
 	return slices.Sorted(maps.Keys(data))
 }
 
-// issueTime is how long such an operator takes. chosen: a certificate that needs no other authority takes seconds.
+// secretIssueDelay is how long an operator takes to create a Secret. An estimate for a certificate that needs no
+// external CA; not measured.
 const issueTime = 2 * time.Second
 
-// operator is the part of such a program that makes Secrets.
+// secretOperator is a running stand-in for the part of an operator that creates Secrets.
 type operator struct {
 	secretMaker
 	process        *hardware.Process
 	container      *containerd.Container
 	reader, writer api.Client
-	resource       *api.Resource // of its custom resources; nil: nobody has defined them yet
+	resource       *api.Resource // the custom resource it watches; nil until the CRD is established
 }
 
-// operate runs as long as the container does.
+// runSecretOperator starts the stand-in for an operator. It runs as long as the container does.
 func (c *Cluster) operate(p *hardware.Process, container *containerd.Container, m secretMaker) {
 	o := &operator{secretMaker: m, process: p, container: container}
 	o.reader, o.writer = c.clientsOf(p, container)
@@ -88,7 +89,7 @@ func (c *Cluster) operate(p *hardware.Process, container *containerd.Container, 
 	definitions.Start()
 }
 
-// defined begins to watch the custom resources when they are served.
+// onCRD starts watching the custom resources once their CRD is established.
 func (o *operator) defined(definition api.Object) {
 	d, _, err := crd.Read(definition.(*unstructured.Unstructured))
 	if err != nil || !d.True(crd.Established) || d.Preferred() == nil || o.resource != nil {
@@ -115,7 +116,8 @@ func (o *operator) changed(obj api.Object) {
 	})
 }
 
-// issue makes the Secret of a custom resource, if the operator's account may, and says so in the resource's status.
+// issue creates the Secret for a custom resource, if the operator's ServiceAccount is allowed to, and reports success
+// in the resource's status.
 func (o *operator) issue(p *sim.Proc, of *unstructured.Unstructured) {
 	name := of.GetName()
 	if len(o.name) > 0 {
@@ -133,7 +135,7 @@ func (o *operator) issue(p *sim.Proc, of *unstructured.Unstructured) {
 		secret.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(of, of.GroupVersionKind())}
 	}
 	if _, err := api.CreateObject(p, o.writer, secret); err != nil && !api.IsAlreadyExists(err) {
-		return // its account may not
+		return // the ServiceAccount is not authorized to create the Secret
 	}
 	next := of.DeepCopy()
 	done := maps.Clone(o.done)
@@ -142,5 +144,5 @@ func (o *operator) issue(p *sim.Proc, of *unstructured.Unstructured) {
 		return
 	}
 	_, _ = o.writer.Do(p, &api.Request{Verb: api.Update, Resource: o.resource, Subresource: "status",
-		Namespace: of.GetNamespace(), Name: of.GetName(), Object: next}) // its account may not, or it has changed
+		Namespace: of.GetNamespace(), Name: of.GetName(), Object: next}) // errors are ignored: the update may be forbidden or may conflict
 }

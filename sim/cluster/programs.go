@@ -24,8 +24,8 @@ import (
 
 const proxyProgram = "kube-proxy"
 
-// programs are the executables of a release's control plane and of a version of etcd, by name. Their arguments do not
-// include the program's name.
+// controlPlanePrograms returns the executables of a release's control plane and of an etcd version, by name. Their argv
+// does not include the program name.
 func (c *Cluster) programs(r *api.Release, etcd string) map[string]systemd.Program {
 	component := func(name string, main func(p *hardware.Process, argv []string, version string)) systemd.Program {
 		return func(p *hardware.Process, argv []string) {
@@ -43,8 +43,8 @@ func (c *Cluster) programs(r *api.Release, etcd string) map[string]systemd.Progr
 	}
 }
 
-// containerProgram is what a container with the machine's network runs if it is one of Kubernetes' components: its
-// image's tag is the release.
+// containerProgram returns the program for a host-network container that runs a Kubernetes component. The image tag
+// determines the release.
 func (c *Cluster) containerProgram(name, image string) containerd.Program {
 	release, etcd := c.release, c.release.EtcdVersion()
 	if tagged := releaseOf(image); tagged != nil {
@@ -54,7 +54,7 @@ func (c *Cluster) containerProgram(name, image string) containerd.Program {
 		etcd, _, _ = strings.Cut(tag, "-")
 	}
 	if name == proxyProgram {
-		if c.spec.Restored != nil { // its configuration leads to another cluster; the machine's own does the work
+		if c.spec.Restored != nil { // its kubeconfig points to the original cluster; the machine's kube-proxy service runs instead
 			return nil
 		}
 		return c.podProxy(release)
@@ -62,8 +62,8 @@ func (c *Cluster) containerProgram(name, image string) containerd.Program {
 	return containerd.Program(c.programs(release, etcd)[name])
 }
 
-// podProxy is kube-proxy in a container. It takes over from the machine's own, which is there for clusters without the
-// add-on: that one ends, and does not start again.
+// containerizedKubeProxy returns the program of a kube-proxy pod. It stops and disables the machine's kube-proxy
+// service, which exists for clusters without the add-on.
 func (c *Cluster) podProxy(release *api.Release) containerd.Program {
 	return func(p *hardware.Process, argv []string) {
 		h := c.byName[p.Machine().Name]
@@ -74,13 +74,13 @@ func (c *Cluster) podProxy(release *api.Release) containerd.Program {
 			return
 		}
 		h.init.Disable(proxyProgram)
-		if h.init.Stop(proxyProgram, func() { p.Scope().After(0, "main", main) }) != nil { // somebody removed its unit
+		if h.init.Stop(proxyProgram, func() { p.Scope().After(0, "main", main) }) != nil { // Stop fails if someone has removed the unit file
 			main()
 		}
 	}
 }
 
-// releaseOf returns the release that an image of Kubernetes is of, nil for another image.
+// releaseOfImage returns the release of a Kubernetes component image, or nil for any other image.
 func releaseOf(image string) *api.Release {
 	name := image[strings.LastIndex(image, "/")+1:]
 	_, tag, _ := strings.Cut(name, ":")
@@ -94,15 +94,15 @@ func releaseOf(image string) *api.Release {
 	return r
 }
 
-// What execve(2) says of a file that is no program.
+// Errors that execve(2) returns for a file that cannot be executed.
 var (
 	errPermission = errors.New("Permission denied")
 	errFormat     = errors.New("Exec format error")
 	errMissing    = errors.New("No such file or directory")
 )
 
-// executables finds what services of a machine run: a binary on its disk, which knows its release, or what a package
-// has brought.
+// executables returns a function that resolves a service's executable path on a machine, either to a versioned binary
+// on its disk or to a packaged program.
 func (c *Cluster) executables(h *host) systemd.Executables {
 	return func(file string) (systemd.Program, error) {
 		content, err := h.machine.Disk().Read(file)
@@ -132,7 +132,7 @@ func (c *Cluster) executables(h *host) systemd.Executables {
 	}
 }
 
-// packaged returns a program of a machine's packages, nil if none has it.
+// packagedProgram returns the named program from a machine's packages, or nil if no package provides it.
 func (c *Cluster) packaged(h *host, name string) systemd.Program {
 	switch installed := packages.Release(h.machine, "kubelet"); {
 	case name == "haproxy":
@@ -147,7 +147,7 @@ func (c *Cluster) packaged(h *host, name string) systemd.Program {
 		return nil
 	case name == "containerd":
 		return h.runtime.Main
-	case installed != nil: // kubeadm keeps kube-proxy with it
+	case installed != nil: // kube-proxy follows the kubelet's release, as it does under kubeadm
 		return c.nodePrograms(h, installed)[name]
 	case name == proxyProgram:
 		return c.nodePrograms(h, c.release)[name]
@@ -155,7 +155,7 @@ func (c *Cluster) packaged(h *host, name string) systemd.Program {
 	return nil
 }
 
-// nodePrograms are the executables that a release has for nodes.
+// nodePrograms returns the kubelet and kube-proxy executables of a release.
 func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd.Program {
 	return map[string]systemd.Program{
 		"kubelet": func(p *hardware.Process, argv []string) {
@@ -176,7 +176,7 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 	}
 }
 
-// capacity is what the spec says of a worker's resources; what it does not say is left to the kubelet's defaults.
+// capacity returns the resources that the spec sets for a worker. The kubelet's defaults apply to the rest.
 func (h *host) capacity() corev1.ResourceList {
 	capacity := corev1.ResourceList{}
 	if h.worker == nil {

@@ -11,11 +11,11 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models a cluster that begins with the state of another one: a backup of its etcd was restored on new machines of the
-// same names (etcdutl snapshot restore), before anything was switched on.
+// Models a cluster that starts from another cluster's state: an etcd backup is restored onto new machines with the same
+// names (etcdutl snapshot restore) before any of them is powered on.
 
-// restore gives every member of etcd the data directory that a restore leaves there, and every node the files that pods
-// mount of it.
+// restore writes a restored data directory for every etcd member, and creates on every node the host paths that pods
+// mount.
 func (c *Cluster) restore() error {
 	c.apiServers.ReserveUIDs(c.spec.Restored.UIDs)
 	backup := raft.NewDatabase(c.kernel, c.release.EtcdVersion(), func(yield func(string, []byte) bool) {
@@ -49,7 +49,7 @@ func (c *Cluster) restore() error {
 	return nil
 }
 
-// restoredNode returns the status that the Node of a machine had in the old cluster; nil: there was none.
+// restoredNode returns the status of a machine's Node in the original cluster, or nil if there was none.
 func (c *Cluster) restoredNode(h *host) *corev1.NodeStatus {
 	if c.spec.Restored == nil {
 		return nil

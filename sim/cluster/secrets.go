@@ -15,17 +15,19 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models Secrets that are created by programs which ksim does not run: many operators, Jobs and init containers create
-// a Secret that pods of their namespace mount. If such a program's ServiceAccount may create Secrets there, ksim
-// creates those that pods wait for. Leaves out: their content, except for the keys that pods refer to.
+// Models Secrets created by programs that ksim does not run: many operators, Jobs and init containers create a Secret
+// that pods in their namespace mount. If such a program's ServiceAccount may create Secrets there, ksim creates the
+// ones that pods are waiting for. Leaves out: their contents, other than the keys that pods refer to.
 
-// secretsAfter is when such a program has made them, from its start. chosen: before an unplayed Job ends.
+// secretCreationDelays are the times after a container starts at which its stand-in creates missing Secrets. A
+// heuristic: early enough to happen before a simulated Job finishes.
 var secretsAfter = [...]time.Duration{time.Second, 5 * time.Second, 30 * time.Second}
 
-// madeBy is the annotation of a Secret that says which program is taken to have made it.
+// madeForAnnotation is the Secret annotation that names the container on whose behalf ksim created the Secret.
 const madeBy = "ksim.dev/made-for"
 
-// makeSecrets has a container's program, which is not run, make the Secrets that pods of its namespace wait for.
+// startSecretStandIns creates, on behalf of a container whose program ksim does not run, the Secrets that pods in its
+// namespace are waiting for.
 func (c *Cluster) makeSecrets(container *containerd.Container) {
 	if container.Account == "" || container.Account == "default" {
 		return
@@ -53,13 +55,13 @@ func madeFor(container *containerd.Container) map[string]string {
 		", which ksim does not run"}
 }
 
-// createMissing creates the Secrets that a namespace's pods refer to and that are not there, as a ServiceAccount, which
-// may be refused.
+// createMissingSecrets creates the missing Secrets that pending pods in the container's namespace refer to. It acts as
+// the container's ServiceAccount, so it may be denied.
 func (c *Cluster) createMissing(proc *sim.Proc, p *hardware.Process, container *containerd.Container) {
 	reader, writer := c.clientsOf(p, container)
 	pods, _, err := api.ListObjects[*corev1.Pod](proc, reader, container.Namespace, api.ListOptions{})
 	if err != nil {
-		return // the next time, or never: nobody waits for this program
+		return // best effort: a later attempt may succeed
 	}
 	for _, wanted := range secretsOf(pods) {
 		_, err := api.GetObject[*corev1.Secret](proc, reader, container.Namespace, wanted.Name)
@@ -69,12 +71,13 @@ func (c *Cluster) createMissing(proc *sim.Proc, p *hardware.Process, container *
 		wanted.Namespace = container.Namespace
 		wanted.Annotations = madeFor(container)
 		if _, err := api.CreateObject(proc, writer, wanted); err != nil {
-			return // its account may not
+			return // the ServiceAccount is not authorized to create Secrets
 		}
 	}
 }
 
-// clientsOf returns a client that sees everything, and one that may write what the container's ServiceAccount may.
+// clientsOf returns an administrator client for reads, and a client that impersonates the container's ServiceAccount
+// for writes.
 func (c *Cluster) clientsOf(p *hardware.Process, container *containerd.Container) (reader, writer api.Client) {
 	config := controlplane.ClientConfig{Server: c.server(c.byName[p.Machine().Name]), User: "kubernetes-admin",
 		UserAgent: container.Program()}
@@ -83,7 +86,7 @@ func (c *Cluster) clientsOf(p *hardware.Process, container *containerd.Container
 	return reader, c.Client(p, config)
 }
 
-// secretsOf are the Secrets that pods which have not started cannot do without, each with the keys that they name.
+// requiredSecrets returns the non-optional Secrets that pending pods refer to, each with the keys that they use.
 func secretsOf(pods []*corev1.Pod) []*corev1.Secret {
 	var all []*corev1.Secret
 	want := func(name string, optional *bool, keys ...string) {

@@ -15,30 +15,31 @@ import (
 )
 
 // Models the version skew policy (kubernetes.io/releases/version-skew-policy, v1.36) where no component enforces it and
-// failures come only later: ksim reports a violation once for each component of a machine. Leaves out: a kube-proxy
-// that is no pod, which is of its kubelet's release, and cloud controller managers.
+// failures appear only later: ksim reports a violation once per component and machine. Leaves out: a kube-proxy that
+// does not run as a pod, which always has its kubelet's release, and cloud controller managers.
 
 const apiServerProgram = "kube-apiserver"
 
-// skew knows which release everything that runs is of.
+// skewChecker tracks the release of every running component and reports version skew violations.
 type skew struct {
 	cluster *Cluster
-	mixed   bool // something is of another minor than the cluster began with; until then there is nothing to compare
+	mixed   bool // some component's minor differs from the cluster's initial one; until then no check is needed
 	told    map[breach]bool
 }
 
 type breach struct{ machine, component string }
 
-// instance is a running component.
+// componentInstance is a running Kubernetes component and its release.
 type instance struct {
 	component string
 	process   *hardware.Process
 	release   *api.Release
 	argv      []string
-	server    string // URL of the API server that it was told to use, "" if its kubeconfig says
+	server    string // API server URL given explicitly; "" if it comes from the kubeconfig
 }
 
-// started notes a component that begins to run, and judges it, or everything when it is an API server.
+// onStart records a newly started component and checks its skew. If it is an API server, all other components are
+// checked too.
 func (s *skew) started(now instance) {
 	h := s.cluster.byName[now.process.Machine().Name]
 	h.running = append(slices.DeleteFunc(h.running, func(i instance) bool { return !i.process.Alive() }), now)
@@ -60,7 +61,8 @@ func (s *skew) started(now instance) {
 	}
 }
 
-// releases returns the release of each component that runs on a machine, of several instances the oldest.
+// releases returns the version of each component running on the machine. If a component has several instances, the
+// oldest version is used.
 func (h *host) releases() map[string]string {
 	all := map[string]*api.Release{}
 	texts := map[string]string{}
@@ -74,7 +76,8 @@ func (h *host) releases() map[string]string {
 	return texts
 }
 
-// client judges a kubectl by how it names itself to API servers; other clients have no rule.
+// checkClient checks the version skew of a kubectl, identified by its user agent. The policy has no rule for other
+// clients.
 func (s *skew) client(p *hardware.Process, server, userAgent string) {
 	version, isKubectl := strings.CutPrefix(userAgent, "kubectl/")
 	release, err := api.ParseRelease(version)
@@ -84,7 +87,7 @@ func (s *skew) client(p *hardware.Process, server, userAgent string) {
 	s.judge(&instance{component: "kubectl", process: p, release: release, server: server})
 }
 
-// judge compares a component with the API servers that it may reach.
+// check compares a component's release with that of each API server it can reach, and reports the first violation.
 func (s *skew) judge(i *instance) {
 	at := breach{i.process.Machine().Name, i.component}
 	if !i.process.Alive() || s.told[at] {
@@ -110,13 +113,13 @@ func (s *skew) judge(i *instance) {
 	}
 }
 
-// only returns the control plane whose API server is the only one that a component talks to, nil if it may reach any:
-// its kubeconfig names that machine, and not the load balancer.
+// pinnedServer returns the control plane host whose API server a component uses exclusively, because its kubeconfig
+// names that machine rather than the load balancer. It returns nil if the component can reach any API server.
 func (s *skew) only(i *instance) *host {
 	server := i.server
 	for _, arg := range i.argv {
 		if path, ok := strings.CutPrefix(arg, "--kubeconfig="); ok {
-			config, _ := controlplane.ReadKubeconfig(i.process, path) // without one it reaches none, and ends
+			config, _ := controlplane.ReadKubeconfig(i.process, path) // without a readable kubeconfig the component exits anyway
 			server = config.Server
 		}
 	}
@@ -130,7 +133,8 @@ func (s *skew) only(i *instance) *host {
 	return nil
 }
 
-// skewRule returns what the policy says of a component's release beside an API server's, and whether they break it.
+// skewRule returns the skew policy's rule for a component relative to an API server, and whether the two releases
+// violate it.
 func skewRule(component string, own, server *api.Release) (rule string, broken bool) {
 	older := server.Minor - own.Minor
 	switch component {

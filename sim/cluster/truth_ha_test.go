@@ -11,16 +11,17 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Timelines of three control planes behind haproxy. What was different there: the control plane's machines ran no
-// kubelet (a supervisor restarted what ended after 0, 10, 20, 40 s and did kubeadm's liveness probes), everything
-// shared two cores (starts and sub-second figures are upper bounds), and the probes spoke HTTP/1.1, without HTTP/2's
-// pings.
+// The timelines in this file were recorded on three real control planes behind HAProxy. That setup differed from the
+// simulation: the control plane machines ran no kubelet (a supervisor ran kubeadm's liveness probes and restarted
+// processes after 0, 10, 20 and 40s), everything shared two cores (so startup times and sub-second figures are upper
+// bounds), and the probes used HTTP/1.1, without HTTP/2 pings.
 
 var controlPlane = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
 func stackedKubeadm() *spec.Cluster { return specOf(spec.Stacked, spec.Kubeadm, 4) }
 
-// prepare has a cluster with pods, and a machine that leads etcd or does not, and holds both locks; probes run.
+// prepareVictim deploys pods, picks a machine that is or is not the etcd leader, gives it both leader election locks
+// and starts the probes. It returns the machine.
 func (r *rig) prepare(leads bool) (machine string) {
 	create(r.t, r.Cluster, deployment("web", 8))
 	for _, m := range r.world.Etcd().Members {
@@ -36,7 +37,7 @@ func (r *rig) prepare(leads bool) (machine string) {
 	return machine
 }
 
-// follows returns a machine whose member does not lead, other than those named.
+// etcdFollower returns a machine, other than those named, whose etcd member is not the leader.
 func (r *rig) follows(except ...string) string {
 	for _, m := range r.world.Etcd().Members {
 		if m.Role != "leader" && !strings.Contains(strings.Join(except, " "), m.Name) {
@@ -47,14 +48,14 @@ func (r *rig) follows(except ...string) string {
 	return ""
 }
 
-// back starts the kubelet of a machine whose control plane had been killed.
+// restartKubelet starts the kubelet of a machine whose control plane was killed, and returns the current time.
 func (r *rig) back(machine string) float64 {
 	r.note("mark", "return of %s", machine)
 	require.NoError(r.t, r.Systemd(machine).Start("kubelet"))
 	return r.now()
 }
 
-// failures counts failed requests of all probes of a kind.
+// countFailures counts the failed requests of all probes of a kind in an interval.
 func (r *rig) failures(kind string, from, to float64) (n float64) {
 	for _, p := range r.probes {
 		if strings.TrimRight(p.name, "123") == kind {
@@ -64,7 +65,7 @@ func (r *rig) failures(kind string, from, to float64) (n float64) {
 	return n
 }
 
-// longest returns the longest gap of all probes of a kind.
+// longestGap returns the longest time without a success among all probes of a kind.
 func (r *rig) longest(kind string, from, to float64) (longest float64) {
 	for _, p := range r.probes {
 		if strings.TrimRight(p.name, "123") == kind {
@@ -75,13 +76,13 @@ func (r *rig) longest(kind string, from, to float64) (longest float64) {
 	return longest
 }
 
-// takenOver gives when others hold the two locks.
+// recordTakeovers records when other instances acquire the controller manager and scheduler locks.
 func (f *figures) takenOver(r *rig, from float64) {
 	f.at(r, "KCM lock taken over", "lock kube-controller-manager", "cp-", from)
 	f.at(r, "scheduler lock taken over", "lock kube-scheduler", "cp-", from)
 }
 
-// returned gives how an API server comes back, counted from its start.
+// recordRecovery records how long a restarted API server takes to become ready and to be marked UP by HAProxy.
 func (f *figures) returned(r *rig, machine string, after float64) {
 	start, ok := r.first("kube-apiserver "+machine, "start", after)
 	require.True(f.t, ok)
@@ -89,7 +90,7 @@ func (f *figures) returned(r *rig, machine string, after float64) {
 	f.at(r, "API server start to UP", "haproxy "+machine, "Up", start)
 }
 
-// workersLost counts workers that were said to be gone.
+// countUnknownWorkers counts the workers whose Ready condition became Unknown.
 func (r *rig) workersLost() (n float64) {
 	for _, worker := range r.spec.Workers {
 		if _, ok := r.first("node "+worker.Name, "Unknown", 0); ok {
@@ -99,7 +100,7 @@ func (r *rig) workersLost() (n float64) {
 	return n
 }
 
-// leaseGap returns the longest gap between two renewals of a worker's lease.
+// leaseGap returns the longest gap between two renewals of any worker's Lease.
 func (r *rig) leaseGap() (longest float64) {
 	for name, gap := range r.gaps {
 		if strings.HasPrefix(name, "worker") {
@@ -138,7 +139,7 @@ func TestTimelineMachineKilledWithAllRoles(t *testing.T) {
 	})
 }
 
-// down returns when haproxy took a server out.
+// markedDownAt returns when HAProxy marked a server DOWN.
 func (f *figures) down(r *rig, machine string) float64 {
 	at, ok := r.first("haproxy "+machine, "Down", 0)
 	if !ok {
@@ -147,7 +148,7 @@ func (f *figures) down(r *rig, machine string) float64 {
 	return at
 }
 
-// watches gives when the watches of the lost server end, and how long after they are back.
+// recordWatches records when the watches on the lost server break, and how long they take to reconnect.
 func (f *figures) watches(r *rig) {
 	broken := map[string]float64{}
 	ends, back := 0.0, 0.0
@@ -165,7 +166,7 @@ func (f *figures) watches(r *rig) {
 	f.set("watches back after", back)
 }
 
-// The recording cut the packets of the machine's sockets for 90 s; here the machine is off and boots.
+// The recording dropped the machine's packets for 90s. In the simulation, the machine loses power and reboots.
 func TestTimelinePowerCutOfMachineWithAllRoles(t *testing.T) {
 	timeline(t, "11d", stackedKubeadm, func(r *rig, f *figures) {
 		lost := r.prepare(true)
@@ -189,7 +190,8 @@ func TestTimelinePowerCutOfMachineWithAllRoles(t *testing.T) {
 	})
 }
 
-// Its successors exit after the recorded times, but at others: the recording's supervisor waited 0, 10, 20 s.
+// The restarted API servers run as long as the recorded ones but start at different times, because the recording's
+// supervisor waited 0, 10 and 20s.
 func TestTimelineOwnEtcdOfStackedAPIServerDead(t *testing.T) {
 	timeline(t, "02a", stackedKubeadm, func(r *rig, f *figures) {
 		lost := r.prepare(false)
@@ -314,8 +316,8 @@ func TestTimelineMachineStoppedBySIGTERM(t *testing.T) {
 	})
 }
 
-// Here as there the workers are all the nodes there are, in one zone: when all are gone nobody is evicted. With
-// Ready nodes among the machines of the control plane they would be.
+// As in the recording, the workers are the only nodes and share one zone, so no pods are evicted when all of them
+// become unreachable. Pods would be evicted if the control plane machines were Ready nodes.
 func TestTimelineBalancerGone(t *testing.T) {
 	oneZone := func() *spec.Cluster {
 		s := specOf(spec.Stacked, spec.Systemd, 4)

@@ -19,10 +19,10 @@ import (
 	"ksim/internal/thorough"
 )
 
-// Timelines of the control plane's programs: two controller managers (the recording's shared one API server), a
-// scheduler, an API server that starts without etcd's quorum.
+// The timelines in this file cover control plane components: two controller managers (which shared one API server in
+// the recording), a scheduler, and an API server that starts without etcd quorum.
 
-// twoManagers is the smallest cluster in which a lock changes hands.
+// twoManagersSpec returns the smallest cluster in which leadership can fail over.
 func twoManagers() *spec.Cluster {
 	s := specOf(spec.External, spec.Systemd, 0)
 	s.ControlPlanes = 2
@@ -31,14 +31,15 @@ func twoManagers() *spec.Cluster {
 	return s
 }
 
-// handOvers are how long it took until another had the lock: of a component from the end of its holder, and of the
-// controller manager from the last renewal, too.
+// failoverSamples holds leader election failover times, measured for each component from the holder's exit, and for the
+// controller manager also from the last renewal.
 type handOvers struct {
 	of       map[string]samples.Sample
 	renewals samples.Sample
 }
 
-// handOver ends the holders of both locks, at moments of their own, until others have taken over.
+// measureFailover stops the holders of both locks at random times and measures how long other instances take to acquire
+// them.
 func (r *rig) handOver(sig hardware.Signal, random *sim.Stream, to *handOvers) {
 	r.wait(random.Between(8*time.Second, 12*time.Second))
 	type end struct {
@@ -57,7 +58,7 @@ func (r *rig) handOver(sig hardware.Signal, random *sim.Stream, to *handOvers) {
 		if sig == hardware.SIGKILL {
 			p.Signal(sig)
 		}
-		require.NoError(r.t, r.Systemd(holder).Stop(component, func() {})) // by SIGTERM
+		require.NoError(r.t, r.Systemd(holder).Stop(component, func() {})) // stopping the unit sends SIGTERM
 		r.wait(random.Between(0, 2*time.Second))
 	}
 	for _, e := range ends {
@@ -73,7 +74,8 @@ func (r *rig) handOver(sig hardware.Signal, random *sim.Stream, to *handOvers) {
 	}
 }
 
-// lastBy returns when somebody else than a machine was noted to hold a lock after a moment; 0 never.
+// takenOverAt returns when a machine other than the given one was last seen to acquire a lock after the given time, or
+// 0 if none did.
 func (r *rig) lastBy(lock, machine string, after float64) float64 {
 	for _, m := range slices.Backward(r.marks) {
 		if m.at < after {
@@ -86,8 +88,8 @@ func (r *rig) lastBy(lock, machine string, after float64) float64 {
 	return 0
 }
 
-// recorded are the hand-overs of kube-controller-manager's lock in the recording 06: from SIGKILL, from SIGTERM, and of
-// both kinds from the last renewal. The scheduler's were recorded only as a part of other timelines.
+// recordedFailovers holds kube-controller-manager's failover times in recording 06, in seconds from SIGKILL, from
+// SIGTERM, and from the last renewal for both. Scheduler failovers were recorded only as part of other timelines.
 var recorded = map[string]samples.Sample{
 	"SIGKILL": {17.085, 17.740, 20.348, 14.447, 18.796, 19.184, 18.186},
 	"SIGTERM": {18.059, 14.620, 18.992, 13.872, 19.841},
@@ -105,7 +107,7 @@ func TestTimelineManagerHandOver(t *testing.T) {
 				r.handOver(hardware.Signal(sig), random, &got)
 			}
 			manager, scheduler := got.of[electedComponents[0]], got.of[electedComponents[1]]
-			for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} { // any order: a table
+			for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} { // any order: each quantile is stored under its own name
 				f.set(name+", "+part, manager.Quantile(q))
 				f.set(name+", last renewal, "+part, got.renewals.Quantile(q))
 				f.set(name+", scheduler, "+part, scheduler.Quantile(q))
@@ -144,8 +146,7 @@ func TestTimelineSchedulerDown(t *testing.T) {
 		began := r.now()
 		require.NoError(t, r.Systemd("cp-1").Start("kube-scheduler"))
 		r.until(r.kernel.Now().Add(30*time.Second), func() bool { return readyPods(r.Cluster) == 8 })
-		// The holder of the record is this machine, as it was: that the lock is taken shows in the scheduler's own
-		// view.
+		// The lock already names this machine, so the takeover is visible only in the scheduler's own state.
 		leads := r.after("leads kube-scheduler", "cp-1", began)
 		f.set("scheduler start to lead", leads)
 		f.set("lead to all pods Ready", r.now()-began-leads)
@@ -169,14 +170,14 @@ func TestTimelineAPIServerStartsWithoutQuorum(t *testing.T) {
 	})
 }
 
-// endEtcd kills a member for good.
+// stopEtcd kills an etcd member and prevents its restart.
 func (r *rig) endEtcd(machine string) {
 	require.NoError(r.t, r.faults.Kill("etcd", machine))
 	require.NoError(r.t, r.Systemd(machine).Stop("etcd", func() {}))
 }
 
-// restartAPIServer kills the API server of cp-1, lets its successor run until it ends, and returns when that had
-// started.
+// restartAPIServer kills the API server on cp-1, runs its replacement until it exits, and returns the replacement's
+// start time.
 func (r *rig) restartAPIServer(t *testing.T) float64 {
 	const who = "kube-apiserver cp-1"
 	now := r.now()

@@ -15,17 +15,18 @@ import (
 	"ksim/sim/internal/samples"
 )
 
-// Timelines of nodes. What was different there: one API server, and kubelets that were small programs: pods Ready 1
-// s after binding, gone 1 s after their deletionTimestamp was seen, Ready at once when they came back.
+// The timelines in this file cover node failures. The recorded setup had one API server and fake kubelets, whose pods
+// became Ready 1s after binding and disappeared 1s after their deletionTimestamp was seen, and which were Ready
+// immediately on return.
 
-// sixNodes is one control plane that is no node, and workers without zones.
+// sixNodesSpec returns a cluster with six zoneless workers and one control plane machine that is not a node.
 func sixNodes() *spec.Cluster {
 	s := specOf(spec.Single, spec.Systemd, 6)
 	s.Zones = nil
 	return s
 }
 
-// workloads are one of each kind, with n pods where there can be several.
+// sampleWorkloads returns a Deployment and a StatefulSet with n replicas each, a DaemonSet and a bare pod.
 func workloads(n int32) []api.Object {
 	template := func(name string) (*metav1.LabelSelector, corev1.PodTemplateSpec) {
 		d := deployment(name, n)
@@ -41,7 +42,7 @@ func workloads(n int32) []api.Object {
 	return []api.Object{deployment("web", n), set, daemon, bare}
 }
 
-// cut ends a worker's kubelet for good, as far as anybody can see.
+// stopKubelet kills a worker's kubelet and prevents its restart.
 func (r *rig) cut(worker string) {
 	require.NoError(r.t, r.faults.Kill("kubelet", worker))
 	require.NoError(r.t, r.Systemd(worker).Stop("kubelet", func() {}))
@@ -64,12 +65,12 @@ func TestTimelineNodeDetection(t *testing.T) {
 	}
 	timeline(t, "00", many, func(r *rig, f *figures) {
 		r.fault()
-		r.wait(15 * time.Second) // until all have renewed
+		r.wait(15 * time.Second) // wait until every node has renewed its Lease
 		random := r.kernel.Rand("when nodes die and return")
 		var losses, renewals samples.Sample
 		for len(renewals) < 200 {
 			lost := map[string]float64{}
-			for _, worker := range r.spec.Workers[:12] { // half of the zone: it stays normal
+			for _, worker := range r.spec.Workers[:12] { // only half of the zone fails, so the zone's state stays Normal
 				r.wait(random.Between(0, 2*time.Second))
 				r.cut(worker.Name)
 				lost[worker.Name] = r.now()
@@ -86,7 +87,7 @@ func TestTimelineNodeDetection(t *testing.T) {
 			}
 			r.wait(random.Between(10*time.Second, 20*time.Second))
 		}
-		for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} { // any order: a table
+		for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} { // any order: each quantile is stored under its own name
 			f.set("Unknown after the loss, "+part, losses.Quantile(q))
 			f.set("Unknown after the last renewal, "+part, renewals.Quantile(q))
 		}
@@ -94,8 +95,8 @@ func TestTimelineNodeDetection(t *testing.T) {
 	})
 }
 
-// detections are the recorded times from a node's last renewal to Unknown; of nodes that died at once, which are
-// noticed in the same look, the first.
+// recordedDetections holds the recorded seconds from a node's last Lease renewal until it became Unknown. Of nodes that
+// failed together and were detected in the same pass, only the first is included.
 var detections = samples.Sample{51.850, 54.936, 52.017, 53.885, 52.833, 52.631, 51.651, 52.337, 54.645, 51.141, 52.985,
 	52.849, 52.627, 53.624, 50.348, 55.067, 53.237, 51.038, 53.040, 52.353}
 
@@ -140,7 +141,7 @@ func TestTimelineNodeFailure(t *testing.T) {
 	})
 }
 
-// podNode returns where a pod runs.
+// podNode returns the node that the named pod is bound to.
 func (r *rig) podNode(name string) string {
 	for _, pod := range pods(r.Cluster) {
 		if pod.Name == name {
@@ -150,7 +151,7 @@ func (r *rig) podNode(name string) string {
 	return ""
 }
 
-// created returns when the next pod of that name was first seen.
+// podCreatedAt returns when the next pod with the given name prefix was first seen.
 func (r *rig) created(name string, from float64) float64 {
 	for _, m := range r.marks {
 		if m.at >= from && strings.HasPrefix(m.who, "pod "+name) && m.what == "Pending" {
@@ -160,7 +161,7 @@ func (r *rig) created(name string, from float64) float64 {
 	return 86400
 }
 
-// The recording's node is back at 124 s in an instant; here a machine boots for 20 to 30 s.
+// In the recording, the node returns instantly at 124s. In the simulation, a machine takes 20 to 30s to boot.
 func TestTimelineNodeReboot(t *testing.T) {
 	timeline(t, "02", sixNodes, func(r *rig, f *figures) {
 		create(t, r.Cluster, workloads(6)...)
@@ -189,7 +190,7 @@ func TestTimelineMostNodesDown(t *testing.T) {
 		r.wait(40 * time.Second)
 		r.fault()
 		require.NoError(t, r.faults.Crash("worker-4"))
-		r.wait(20 * time.Second) // so that it is detected in an earlier look than the others
+		r.wait(20 * time.Second) // so that worker-4 is detected in an earlier monitor pass than the others
 		for _, worker := range []string{"worker-1", "worker-2", "worker-3"} {
 			require.NoError(t, r.faults.Crash(worker))
 		}
@@ -197,14 +198,14 @@ func TestTimelineMostNodesDown(t *testing.T) {
 		first := f.at(r, "Unknown of the first", "node worker-4", "Unknown", 0)
 		tainted := f.at(r, "NoExecute of the first after Unknown", "node worker-4", "Unknown unreachable:NoExecute", first)
 		others := []string{"worker-1", "worker-2", "worker-3"}
-		look := 0.0 // the one in which the zone passes 55 %
+		look := 0.0 // time of the monitor pass in which more than 55% of the zone becomes unhealthy
 		for _, worker := range others {
 			f.set("Unknown of the others", r.after("node "+worker, "Unknown", 20))
 			look = max(look, r.after("node "+worker, "Unknown", 0))
 		}
 		for _, worker := range others {
 			if r.after("node "+worker, "Unknown", 0) < look-1 {
-				continue // the zone was still normal
+				continue // this node was detected while the zone was still Normal
 			}
 			require.NotContains(t, r.stateAt("node "+worker, 420), "NoExecute", "the zone has passed 55 %")
 			for _, pod := range r.podsOn(worker) {

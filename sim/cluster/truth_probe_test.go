@@ -24,9 +24,9 @@ const (
 	probeLimit = 10 * time.Second
 )
 
-// probe asks again and again, as the recordings' clients do: W, R and C on a new connection each, whether the one
-// before was answered or not; WK and RK one after the other on a connection that is kept until it breaks; D a
-// machine directly.
+// probe sends requests repeatedly, like the clients in the recordings. The W (write), R (read) and C (cached read)
+// probes use a new connection for each request and do not wait for responses. WK and RK send requests sequentially on a
+// persistent connection. D probes query one machine directly.
 type probe struct {
 	rig     *rig
 	name    string
@@ -36,18 +36,18 @@ type probe struct {
 	tries   []try
 }
 
-// try is one request.
+// attempt is one request sent by a probe.
 type try struct {
 	began, ended sim.Time
 	err          error
 }
 
-// startProbes starts all of them.
+// startProbes starts all probes and watchers.
 func (r *rig) startProbes() {
 	create(r.t, r.Cluster, configMap("probe"), configMap("idle"))
 	r.prober = r.Machine(spec.Admin).Start("probe", func(*hardware.Process) {})
 	server := spec.BalancerName + ":6443"
-	// One after the other, so that of three kept connections one is on each server.
+	// Connect one at a time, so that each of the three persistent connections lands on a different server.
 	for _, name := range []string{"WK", "RK", "WB", "WI"} {
 		for i := range 3 {
 			if full := fmt.Sprintf("%s%d", name, i+1); strings.HasSuffix(name, "K") {
@@ -70,10 +70,10 @@ func (r *rig) startProbes() {
 			}
 		}
 	}
-	r.wait(10*time.Second + 70*time.Millisecond) // the fault falls between two probes
+	r.wait(10*time.Second + 70*time.Millisecond) // the offset makes the fault fall between two probe requests
 }
 
-// stopProbes ends them.
+// stopProbes stops all probes and watchers.
 func (r *rig) stopProbes() { r.prober.Signal(hardware.SIGKILL) }
 
 func configMap(name string) *corev1.ConfigMap {
@@ -118,14 +118,14 @@ func (p *probe) send(t *hardware.Transport, done func(error)) {
 	})
 }
 
-// open asks at a fixed pace.
+// runOpenLoop sends requests at a fixed rate, each on a new connection.
 func (p *probe) open() {
 	p.rig.prober.Scope().After(probeEvery, p.name, p.open)
 	t := hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
 	p.send(t, func(error) { t.Close() })
 }
 
-// closed asks a pause after each answer; a connection that met an error is given up.
+// runClosedLoop sends each request after the previous response, reusing the connection until it fails.
 func (p *probe) closed() {
 	if p.kept == nil {
 		p.kept = hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
@@ -141,7 +141,7 @@ func (p *probe) closed() {
 	})
 }
 
-// direct asks a machine half a second after each answer, and notes what it says when that changes.
+// runDirect queries one machine half a second after each response and records changes in the result.
 func (p *probe) direct() {
 	t := hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
 	began := p.rig.now()
@@ -165,7 +165,7 @@ func asStatus(err error, status *apierrors.APIStatus) bool {
 	return ok
 }
 
-// failed returns the failures of requests that began in a span.
+// failedBetween returns the failed requests that started in the given interval.
 func (p *probe) failed(from, to float64) []try {
 	var all []try
 	for _, one := range p.tries {
@@ -176,7 +176,7 @@ func (p *probe) failed(from, to float64) []try {
 	return all
 }
 
-// slow counts answers that took longer than so many seconds.
+// countSlowerThan counts the successful requests that took longer than the given number of seconds.
 func (p *probe) slow(than float64) int {
 	n := 0
 	for _, one := range p.tries {
@@ -187,7 +187,7 @@ func (p *probe) slow(than float64) int {
 	return n
 }
 
-// slowest returns how long the slowest answer took.
+// maxLatency returns the duration of the slowest successful request, in seconds.
 func (p *probe) slowest() (longest float64) {
 	for _, one := range p.tries {
 		if one.err == nil {
@@ -197,7 +197,7 @@ func (p *probe) slowest() (longest float64) {
 	return longest
 }
 
-// successes counts answers that came in a span.
+// countSuccesses counts the named probe's successful responses in an interval.
 func (r *rig) successes(name string, from, to float64) (n int) {
 	for _, one := range r.named(name).tries {
 		if at := r.since(one.ended); one.err == nil && at >= from && at < to {
@@ -207,7 +207,7 @@ func (r *rig) successes(name string, from, to float64) (n int) {
 	return n
 }
 
-// lastFailure returns when the last request began that failed.
+// lastFailure returns the start time of the named probes' last failed request.
 func (r *rig) lastFailure(names ...string) (last float64) {
 	for _, name := range names {
 		for _, one := range r.named(name).failed(-1, 1e6) {
@@ -217,7 +217,7 @@ func (r *rig) lastFailure(names ...string) (last float64) {
 	return last
 }
 
-// gap returns the longest time without a success that touches a span, and when it began.
+// longestGap returns the length and start of the longest period without a success that overlaps the given interval.
 func (p *probe) gap(from, to float64) (length, began float64) {
 	var good []float64
 	for _, one := range p.tries {
@@ -255,7 +255,7 @@ func (p *probe) summary() string {
 		first, last, gap, at, p.slow(0.9), texts)
 }
 
-// watcher keeps a watch open: on an object that is written often, or on one that never is.
+// watcher keeps a watch open, on either a frequently written object or an idle one.
 type watcher struct {
 	rig  *rig
 	name string
@@ -291,7 +291,7 @@ func (w *watcher) connect() {
 	})
 }
 
-// named returns a probe.
+// probeNamed returns the probe with the given name.
 func (r *rig) named(name string) *probe {
 	for _, p := range r.probes {
 		if p.name == name {

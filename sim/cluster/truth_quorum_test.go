@@ -13,7 +13,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// asked is one request from the administrator's machine on a connection of its own, and what came of it.
+// timedRequest is one request from the administrator's machine on its own connection, together with its outcome.
 type asked struct {
 	r      *rig
 	began  float64
@@ -42,7 +42,7 @@ func (r *rig) ask(request *api.Request) *asked {
 	return a
 }
 
-// figure gives how long the answer took, and requires its text.
+// record requires that the request finished with an error containing text, and records its duration.
 func (a *asked) figure(f *figures, name, text string) {
 	a.r.t.Helper()
 	require.True(a.r.t, a.done, "%s: no answer", name)
@@ -61,9 +61,9 @@ func listPods(version string) *api.Request {
 
 func getPath(path string) *api.Request { return &api.Request{Verb: api.Get, Path: path} }
 
-// One API server with three members of its own, two of which are killed for 240 s; nobody probes its liveness. Recorded
-// times contain kubectl's own second or two of start, and a slower start of etcd; systemd restarts the managers after
-// 5 s here, the recording's supervisor did after 0, 10, 20 s.
+// One API server without a liveness probe uses three external etcd members, two of which are killed for 240s. The
+// recorded times include a second or two of kubectl startup and a slower etcd start. Here systemd restarts the managers
+// after 5s; the recording's supervisor waited 0, 10 and 20s.
 func TestTimelineQuorumLostUnderOneAPIServer(t *testing.T) {
 	one := func() *spec.Cluster {
 		s := specOf(spec.External, spec.Systemd, 4)
@@ -74,7 +74,7 @@ func TestTimelineQuorumLostUnderOneAPIServer(t *testing.T) {
 		create(t, r.Cluster, deployment("web", 4))
 		r.wait(30 * time.Second)
 		lost := []string{r.world.Etcd().Leader, r.follows()}
-		r.ask(getPath("/healthz")) // asked more often than once a second, it repeats what it has found
+		r.ask(getPath("/healthz")) // prime the health check, whose result is cached for one second
 		r.wait(300 * time.Millisecond)
 		r.fault()
 		for _, member := range lost {

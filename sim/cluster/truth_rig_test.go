@@ -20,16 +20,16 @@ import (
 	"ksim/sim/hardware"
 )
 
-// What was recorded on a real control plane, held against a simulated one. A rig is such a cluster with its recorder: a
-// list of what happened, in seconds from the fault.
+// These tests compare a simulated control plane with recordings of a real one. A testRig is a simulated cluster with a
+// recorder that logs observations in seconds since the fault.
 
-// mark is one thing that happened.
+// observation is one entry in a testRig's log.
 type mark struct {
-	at        float64 // seconds from t0
+	at        float64 // seconds since the fault at t0
 	who, what string
 }
 
-// rig is a cluster under observation.
+// testRig is a simulated cluster whose state changes are recorded.
 type rig struct {
 	*Cluster
 	t       *testing.T
@@ -39,19 +39,19 @@ type rig struct {
 	prober  *hardware.Process
 	seen    truth.Changes
 	events  int
-	state   map[string]string   // what was noted last, by who
-	leases  map[string]sim.Time // of nodes: when the last renewal came
-	gaps    map[string]float64  // of nodes: the longest time between two renewals since t0
+	state   map[string]string   // the last recorded state of each subject
+	leases  map[string]sim.Time // time of each node's last Lease renewal
+	gaps    map[string]float64  // each node's longest gap between Lease renewals since t0
 	renewed map[string][]float64
 	pods    map[string]bool
 
 	lockVersion string
 	lockRenewed sim.Time // when the controller manager's lock was last written
 	running     map[*hardware.Process]bool
-	held        map[string]sim.Time // component@machine that may not run before
+	held        map[string]sim.Time // time until which each component@machine is killed on start
 }
 
-// newRig runs a cluster until it is ready and a minute more, so that everything has its rhythm.
+// newTestRig runs a cluster until it is ready, and for another minute so that it reaches a steady state.
 func newRig(t *testing.T, seed uint64, s *spec.Cluster) *rig {
 	r := &rig{Cluster: start(t, seed, s), t: t, state: map[string]string{}, leases: map[string]sim.Time{},
 		gaps: map[string]float64{}, renewed: map[string][]float64{},
@@ -61,10 +61,11 @@ func newRig(t *testing.T, seed uint64, s *spec.Cluster) *rig {
 	return r
 }
 
-// wait lets d pass under observation.
+// wait advances the simulation by d while recording.
 func (r *rig) wait(d time.Duration) { r.until(r.kernel.Now().Add(d), func() bool { return false }) }
 
-// until lets time pass up to a moment, or until something is so after something was noted.
+// runUntil advances the simulation until the deadline or until done returns true, checking done after each new
+// observation. It returns the final result of done.
 func (r *rig) until(at sim.Time, so func() bool) bool {
 	for noted := -1; ; {
 		if n := len(r.marks); n != noted {
@@ -85,7 +86,7 @@ func (r *rig) until(at sim.Time, so func() bool) bool {
 	}
 }
 
-// fault is the moment from which time is counted.
+// markFaultTime clears the log and makes the current time t0.
 func (r *rig) fault() {
 	r.t0, r.marks = r.kernel.Now(), nil
 	clear(r.gaps)
@@ -93,7 +94,7 @@ func (r *rig) fault() {
 	r.note("mark", "fault")
 }
 
-// since is a moment in seconds from t0.
+// sinceFault converts a simulation time to seconds since t0.
 func (r *rig) since(at sim.Time) float64 { return at.Sub(r.t0).Seconds() }
 
 func (r *rig) now() float64 { return r.since(r.kernel.Now()) }
@@ -106,7 +107,7 @@ func (r *rig) note(who, format string, args ...any) {
 	r.marks = append(r.marks, mark{r.now(), who, what})
 }
 
-// change notes a state when it differs from the one before.
+// recordChange records a subject's state if it differs from the previous one.
 func (r *rig) change(who, what string) {
 	if r.state[who] != what {
 		r.state[who] = what
@@ -114,7 +115,7 @@ func (r *rig) change(who, what string) {
 	}
 }
 
-// look notes what has changed.
+// observe records everything that has changed since the last call.
 func (r *rig) look() {
 	events := r.kernel.Trace().Events()
 	for ; r.events < len(events); r.events++ {
@@ -162,7 +163,7 @@ func (r *rig) lookAtLeases() {
 	for _, object := range r.world.Objects(api.Leases) {
 		lease := object.(*coordinationv1.Lease)
 		if slices.Contains(electedComponents[:], lease.Name) && lease.Spec.HolderIdentity != nil {
-			// With the process's own part: a successor on the same machine is another holder.
+			// Keep the full identity, so that a restarted process on the same machine counts as a new holder.
 			r.change("lock "+lease.Name, *lease.Spec.HolderIdentity)
 			if lease.Name == electedComponents[0] && r.lockVersion != lease.ResourceVersion {
 				r.lockVersion, r.lockRenewed = lease.ResourceVersion, r.kernel.Now()
@@ -209,7 +210,7 @@ func (r *rig) lookAtPods() {
 		there["pod "+pod.Name] = true
 		r.change("pod "+pod.Name, podState(pod))
 	}
-	for who := range r.pods { // any order: they differ in who is gone
+	for who := range r.pods { // any order: each deleted pod is recorded under its own name
 		if !there[who] {
 			r.change(who, "gone")
 		}
@@ -241,7 +242,8 @@ func (r *rig) lookAtEndpoints() {
 	}
 }
 
-// lookAtProcesses notes starts and ends of the control plane's processes, and kills at once what is held.
+// observeProcesses records the starts and exits of control plane processes, and immediately kills those that are held
+// down.
 func (r *rig) lookAtProcesses() {
 	for _, h := range r.core {
 		for _, p := range h.machine.Processes() {
@@ -261,13 +263,13 @@ func (r *rig) lookAtProcesses() {
 	}
 }
 
-// hold kills a component, and its successors at once, for d.
+// holdDown kills a component and keeps killing its replacements for d.
 func (r *rig) hold(component, machine string, d time.Duration) {
 	r.held[component+"@"+machine] = r.kernel.Now().Add(d)
 	require.NoError(r.t, r.faults.Kill(component, machine))
 }
 
-// killAll kills a machine's whole control plane and stops what would restart it.
+// killAll stops a machine's kubelet, so that nothing is restarted, and kills the given components.
 func (r *rig) killAll(machine string, components ...string) {
 	require.NoError(r.t, r.Systemd(machine).Stop("kubelet", func() {}))
 	for _, component := range components {
@@ -275,7 +277,8 @@ func (r *rig) killAll(machine string, components ...string) {
 	}
 }
 
-// giveLocks makes a machine the holder of both locks: on the others the managers are away until it has taken over.
+// giveLocks makes a machine hold both leader election locks by removing the managers from the other machines until it
+// has acquired them.
 func (r *rig) giveLocks(machine string) {
 	for _, component := range electedComponents {
 		path := phases.ManifestDir + "/" + component + ".yaml"
@@ -291,14 +294,15 @@ func (r *rig) giveLocks(machine string) {
 		}
 		holds := func() bool { return r.world.Holder(component) == machine }
 		require.True(r.t, r.until(r.kernel.Now().Add(2*time.Minute), holds), "%s on %s", component, machine)
-		for disk, text := range texts { // any order: each to its own disk
+		for disk, text := range texts { // any order: each manifest is written to a different disk
 			require.NoError(r.t, disk.WriteFileSync(path, text))
 		}
 	}
 	r.wait(90 * time.Second)
 }
 
-// first returns when something was first noted at or after a moment; what may be the beginning of the text.
+// firstSeen returns the time of a subject's first observation at or after the given time whose state starts with the
+// given prefix.
 func (r *rig) first(who, what string, after float64) (float64, bool) {
 	for _, m := range r.marks {
 		if m.at >= after && m.who == who && strings.HasPrefix(m.what, what) {
@@ -308,7 +312,7 @@ func (r *rig) first(who, what string, after float64) (float64, bool) {
 	return 0, false
 }
 
-// after is first, counted from that moment; a day if it never was.
+// delayUntil is like firstSeen, but returns the seconds elapsed since from, or 86400 if there is no such observation.
 func (r *rig) after(who, what string, from float64) float64 {
 	if at, ok := r.first(who, what, from); ok {
 		return at - from
@@ -316,7 +320,7 @@ func (r *rig) after(who, what string, from float64) float64 {
 	return 86400
 }
 
-// exactly is after, for the whole text.
+// delayUntilExact is like delayUntil, but matches the whole state.
 func (r *rig) exactly(who, what string, from float64) float64 {
 	for _, m := range r.marks {
 		if m.at >= from && m.who == who && m.what == what {
@@ -326,7 +330,7 @@ func (r *rig) exactly(who, what string, from float64) float64 {
 	return 86400
 }
 
-// last returns when something was last noted, 0 never.
+// lastSeen returns the time of a subject's last observation with the given prefix, or 0 if there is none.
 func (r *rig) last(who, what string) (at float64) {
 	for _, m := range r.marks {
 		if m.who == who && strings.HasPrefix(m.what, what) {
@@ -336,7 +340,7 @@ func (r *rig) last(who, what string) (at float64) {
 	return at
 }
 
-// stateAt returns what was noted of somebody last before a moment.
+// stateAt returns a subject's last recorded state before the given time.
 func (r *rig) stateAt(who string, before float64) (what string) {
 	for _, m := range r.marks {
 		if m.who == who && m.at < before {
@@ -346,7 +350,7 @@ func (r *rig) stateAt(who string, before float64) (what string) {
 	return what
 }
 
-// leaseAfter returns how long after a moment a node's lease was renewed.
+// leaseAfter returns the seconds between from and a node's next Lease renewal.
 func (r *rig) leaseAfter(node string, from float64) float64 {
 	for _, at := range r.renewed[node] {
 		if at >= from {
@@ -356,7 +360,7 @@ func (r *rig) leaseAfter(node string, from float64) float64 {
 	return 86400
 }
 
-// count counts what was noted.
+// count counts the observations whose subject and state have the given prefixes.
 func (r *rig) count(who, what string) int {
 	n := 0
 	for _, m := range r.marks {

@@ -14,18 +14,18 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// seeds is how many runs of each timeline are held against the table: one in the project's tests, many to look for
-// bounds that only luck keeps.
+// seeds is the number of runs of each timeline to compare with the table. The default is one; use more to find bounds
+// that hold only by luck.
 var seeds = flag.Int("truth-seeds", 1, "how many runs of each recorded timeline")
 
-// figures are what a run came to, by name, for a timeline of the table.
+// measurements holds the named values measured in one run of a timeline.
 type figures struct {
 	t        *testing.T
 	timeline string
 	got      map[string]float64
 }
 
-// timeline runs a test for each seed, and holds its figures against testdata/truth.tsv.
+// runTimeline runs a test once per seed and compares its measurements with testdata/truth.tsv.
 func timeline(t *testing.T, name string, s func() *spec.Cluster, body func(r *rig, f *figures)) {
 	t.Parallel()
 	for seed := 1; seed <= *seeds; seed++ {
@@ -40,7 +40,7 @@ func timeline(t *testing.T, name string, s func() *spec.Cluster, body func(r *ri
 	}
 }
 
-// set gives a figure; a second one of that name must hold too.
+// set records a measurement. If the name is used more than once, every value must be within bounds.
 func (f *figures) set(name string, value float64) {
 	for f.got[name] != 0 && f.got[name] != value {
 		name += "'"
@@ -48,7 +48,8 @@ func (f *figures) set(name string, value float64) {
 	f.got[name] = value
 }
 
-// at gives the moment of what was noted first, counted from a moment.
+// setDelay records the time between from and a subject's first matching observation, and returns the observation's
+// time.
 func (f *figures) at(r *rig, name, who, what string, from float64) float64 {
 	at, ok := r.first(who, what, from)
 	if !ok {
@@ -59,7 +60,8 @@ func (f *figures) at(r *rig, name, who, what string, from float64) float64 {
 	return at
 }
 
-// hold compares with the table, both ways: what is in one must be in the other.
+// checkAgainstTable reports whether all measurements are within the table's bounds. Every measurement must have a row
+// and every row a measurement.
 func (f *figures) hold() bool {
 	text, err := os.ReadFile("testdata/truth.tsv")
 	require.NoError(f.t, err)

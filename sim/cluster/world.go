@@ -17,9 +17,9 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// memberView is what an etcd process shows to observers.
+// memberView is the state that an etcd process exposes to observers.
 type memberView interface {
-	Role() string // leader | follower | candidate | learner
+	Role() string // one of leader, follower, candidate or learner
 	Term() uint64
 	Commit() uint64
 	Applied() uint64
@@ -34,70 +34,71 @@ type memberView interface {
 	Store() *mvcc.Store
 }
 
-// leaderView is what a leader-elected component shows to observers.
+// leaderView is the state that a leader-elected component exposes to observers.
 type leaderView interface{ IsLeader() bool }
 
-// readyView is what an API server shows to observers.
+// apiServerView is the state that an API server exposes to observers.
 type readyView interface {
-	Ready() bool       // by its last checks of etcd
-	Checked() sim.Time // when they began
+	Ready() bool       // the result of the server's latest etcd health checks
+	Checked() sim.Time // when the latest etcd health checks started
 	Started() bool
-	EtcdCluster() uint64 // the ID of the one that it uses
-	Expired() bool       // clients refuse its certificate
+	EtcdCluster() uint64 // the ID of the etcd cluster that the server uses
+	Expired() bool       // the serving certificate has expired, so clients reject it
 }
 
-// electedComponents are those that compete for a lock.
+// electedComponents lists the components that use leader election.
 var electedComponents = [...]string{"kube-controller-manager", "kube-scheduler"}
 
-// world is the observer's view of the cluster. It looks at the processes' published views whenever one of them may have
-// changed, and never touches anything.
+// world implements truth.World, the observer's read-only view of the cluster. It rereads the state that processes
+// publish whenever it may have changed.
 type world struct {
 	cluster  *Cluster
 	changes  truth.Changes
 	codec    *api.Codec
-	machines uint64 // the data centre's changes that were looked at
-	switched uint64 // those of power and of paused processes among them
+	machines uint64 // the datacenter's change count at the last refresh
+	switched uint64 // the count of power and pause changes at the last refresh
 
 	members []member
-	last    memberView // of the member that was the last to end
-	// The ID of the etcd cluster that counts, and its name: members restored from a snapshot make another one.
+	last    memberView // the view of the etcd member that exited most recently
+	// clusterID and clusterName identify the observed etcd cluster. Members restored from a snapshot form a different
+	// one.
 	clusterID   uint64
-	leader      int // of that cluster, among the members; -1: none
+	leader      int // index in members of that cluster's leader, or -1
 	clusterName string
-	etcd        truth.Etcd // as it was last read
-	etcdRead    uint64     // after so many changes
-	seated      []seat     // memory of seats
+	etcd        truth.Etcd // cached result of Etcd
+	etcdRead    uint64     // the EtcdState change count when etcd was cached
+	seated      []seat     // buffer reused by memberSlots
 	listed      []truth.Machine
 	ready       []truth.Ready
 	leaders     [len(electedComponents)][]string
 	locks       [len(electedComponents)]lockKey
-	newest      *mvcc.Store // of the most advanced member; kept when all are down
-	forgotten   int64       // revisions that went with older ones of these
-	erased      bool        // no disk has the newest one any more
-	looked      int64       // its revision
-	places      []*place    // of resources in etcd, those lately touched first
-	listings    uint64      // how many were made
+	newest      *mvcc.Store // store of the most up-to-date member; kept while all members are down
+	forgotten   int64       // number of revisions lost when earlier stores were replaced
+	erased      bool        // every disk that held newestStore has been lost
+	looked      int64       // the revision of newestStore at the last refresh
+	places      []*place    // one entry per resource, most frequently changed first
+	listings    uint64      // number of object caches created so far
 }
 
-// place is where a resource's objects lie in etcd, and what of the view shows them.
+// keyspace associates a resource with its etcd key prefix, its observer input and its object cache.
 type place struct {
 	resource *api.Resource
 	prefix   []byte
 	input    truth.Input
-	list     *listing // nil: nobody has asked for it
+	list     *listing // nil until an observer requests the objects
 }
 
-// member is an etcd member as it was last seen.
+// observedMember is the last observed state of an etcd member.
 type member struct {
 	truth.Member
 	store   *mvcc.Store
 	machine *hardware.Machine
 	process *hardware.Process
-	view    memberView // of that process
-	id      uint64     // of its cluster
-	seat    uint64     // its ID in that cluster; kept while it is down
-	changed int        // how often its list of members has
-	erased  bool       // its disk was lost since it ran last
+	view    memberView // the state published by process
+	id      uint64     // the ID of the member's etcd cluster
+	seat    uint64     // the member's own ID; kept while it is down
+	changed int        // how many times its member list has changed
+	erased  bool       // its disk has been lost since it last ran
 }
 
 func newWorld(c *Cluster) *world {
@@ -112,10 +113,10 @@ func newWorld(c *Cluster) *world {
 	return w
 }
 
-// Changes counts what has changed, by input.
+// Changes returns the change counters of all observer inputs.
 func (w *world) Changes() *truth.Changes { return &w.changes }
 
-// look brings the view up to date after an event that has changed it, and checks what no run may break.
+// refresh updates the view after an event has changed it, and checks the invariant of one raft leader per term.
 func (w *world) look() error {
 	machines, changed := w.cluster.dc.Changes(), w.cluster.dc.Changed()
 	for _, p := range changed {
@@ -137,7 +138,7 @@ func (w *world) look() error {
 	return w.oneLeaderATerm()
 }
 
-// lookAtAll looks at every process that observers see something of, and at those that are gone.
+// refreshAll rereads all observable processes and records those that have exited.
 func (w *world) lookAtAll() {
 	for _, h := range w.cluster.core {
 		running := map[string]*hardware.Process{}
@@ -170,7 +171,7 @@ func (w *world) lookAtAll() {
 	}
 }
 
-// lookAtProcess looks at what a running process publishes.
+// refreshProcess reads the state that a running process publishes.
 func (w *world) lookAtProcess(h *host, p *hardware.Process) {
 	switch v := p.View().(type) {
 	case memberView:
@@ -190,8 +191,8 @@ func (w *world) lookAtProcess(h *host, p *hardware.Process) {
 	}
 }
 
-// memberAt returns which of the members on a machine a process is: the one that it was, the one with its ID, or one
-// that has ended; -1 if it is another.
+// memberIndexOfProcess returns the index in w.members for an etcd process on a machine. It prefers the same process,
+// then the same member ID, then an exited member, and returns -1 for a new member.
 func (w *world) memberAt(h *host, p *hardware.Process, id uint64) int {
 	found, best := -1, 0
 	for i := range w.members {
@@ -212,7 +213,7 @@ func (w *world) memberAt(h *host, p *hardware.Process, id uint64) int {
 	return found
 }
 
-// noteMember notes what a member is now; at -1 it is a new one.
+// updateMember records the current state of the etcd member at the given index. Index -1 adds a new member.
 func (w *world) noteMember(at int, now *member) {
 	if at < 0 {
 		w.members = append(w.members, *now)
@@ -234,12 +235,12 @@ func (w *world) noteMember(at int, now *member) {
 	}
 }
 
-// staleCheck is when an API server's last check of etcd says nothing any more. chosen: longer than a check of 2 s every
-// second, as the kubelet's probes ask for, can be apart.
+// staleCheckAge is the age at which an API server's last etcd check is no longer trusted. A heuristic: longer than the
+// gap between checks when the kubelet probes every second and a check takes 2s.
 const staleCheck = 5 * time.Second
 
-// noteServer notes whether an API server would answer /readyz with ok: by what its own last checks said or, where
-// nobody has asked it for a while, by what a check would find.
+// updateAPIServer records whether an API server would answer /readyz with ok. It uses the server's own latest checks
+// or, if those are stale, what a new check would find.
 func (w *world) noteServer(h *host, p *hardware.Process, v readyView) {
 	if v.EtcdCluster() != w.clusterID {
 		w.chooseCluster()
@@ -252,7 +253,7 @@ func (w *world) noteServer(h *host, p *hardware.Process, v readyView) {
 	w.noteExpired(h, v.Expired())
 }
 
-// noteExpired notes whether the certificate that clients of a machine's API server see has expired.
+// setCertExpired records whether the serving certificate of a machine's API server has expired.
 func (w *world) noteExpired(h *host, expired bool) {
 	if h.expired != expired {
 		h.expired = expired
@@ -260,7 +261,7 @@ func (w *world) noteExpired(h *host, expired bool) {
 	}
 }
 
-// lookAtServers looks at the API servers again because etcd's members have changed their parts.
+// refreshAPIServers reevaluates the readiness of all API servers after etcd members have changed roles.
 func (w *world) lookAtServers() {
 	for _, h := range w.cluster.core {
 		for _, p := range h.machine.Processes() {
@@ -287,7 +288,7 @@ func (w *world) noteReady(h *host, ready bool) {
 	w.changes.Touch(truth.APIReadyState)
 }
 
-// noteLeader keeps the sorted list of machines whose instance of a component leads.
+// setLeader updates the sorted list of machines on which a component believes that it is the leader.
 func (w *world) noteLeader(component int, machine string, leads bool) {
 	list := w.leaders[component]
 	at, there := slices.BinarySearch(list, machine)
@@ -302,7 +303,7 @@ func (w *world) noteLeader(component int, machine string, leads bool) {
 	w.changes.Touch(truth.LeadersState)
 }
 
-// followStore finds the most advanced member's store, and touches the inputs of the keys that changed in it.
+// followStore selects the store of the most up-to-date etcd member and marks the inputs whose keys have changed in it.
 func (w *world) followStore() {
 	store := w.newest
 	for i := range w.members {
@@ -319,7 +320,7 @@ func (w *world) followStore() {
 	}
 	if store != w.newest && w.newest != nil {
 		switch {
-		case w.looked == 0 || w.erased: // another cluster took the place of the one that counted, or an empty one
+		case w.looked == 0 || w.erased: // a different or empty etcd cluster has replaced the observed one
 			w.forgotten, w.erased = w.forgotten+store.Lacks(w.newest), false
 			w.etcdMoved()
 			w.looked = 0
@@ -343,7 +344,7 @@ func (w *world) followStore() {
 	w.looked = store.Revision()
 }
 
-// diskLost notes that what a machine's disk had is gone, and whether etcd's data were on any other.
+// onDiskLost records the loss of a machine's disk, and whether it held the last copy of etcd's data.
 func (w *world) diskLost(machine string) {
 	left := false
 	for i := range w.members {
@@ -357,7 +358,7 @@ func (w *world) diskLost(machine string) {
 	}
 }
 
-// running reports whether a store belongs to a member of the cluster that is up.
+// isLiveStore reports whether a store belongs to a running member of the observed etcd cluster.
 func (w *world) running(store *mvcc.Store) bool {
 	for i := range w.members {
 		if m := &w.members[i]; m.store == store && m.id == w.clusterID && !w.strays(m) {
@@ -367,19 +368,19 @@ func (w *world) running(store *mvcc.Store) bool {
 	return false
 }
 
-// strays reports whether a member has applied what its leader has not: one with the old data in a cluster that was
-// restored under the same IDs.
+// hasDiverged reports whether a member has applied entries that its leader has not committed. This happens when a
+// member keeps its old data while the cluster is restored with the same IDs.
 func (w *world) strays(m *member) bool {
 	return w.leader >= 0 && m.Applied > w.members[w.leader].Commit
 }
 
-// touch notes that a key has changed: in the list that it belongs to, and in the input that shows it.
+// onKeyChanged queues a changed etcd key in its resource's cache and marks the resource's input as changed.
 func (w *world) touch(kv *mvcc.KeyValue) {
 	for i, p := range w.places {
 		if !bytes.HasPrefix(kv.Key, p.prefix) {
 			continue
 		}
-		if i > 0 { // one place further ahead: leases and pods are touched more than all others together
+		if i > 0 { // move the entry toward the front: Leases and pods change more than everything else combined
 			w.places[i-1], w.places[i] = p, w.places[i-1]
 		}
 		if p.list != nil && !p.list.note(kv) {
@@ -390,21 +391,21 @@ func (w *world) touch(kv *mvcc.KeyValue) {
 	}
 }
 
-// place returns where a resource's objects lie.
+// keyspaceOf returns the keyspace of a resource, creating it if necessary.
 func (w *world) place(res *api.Resource) *place {
 	for _, p := range w.places {
 		if p.resource == res {
 			return p
 		}
 	}
-	p := &place{resource: res, prefix: []byte(res.Prefix), input: truth.OtherObjects} // one that was added to the cluster
+	p := &place{resource: res, prefix: []byte(res.Prefix), input: truth.OtherObjects} // a custom resource added to the cluster
 	w.places = append(w.places, p)
 	return p
 }
 
-// oneLeaderATerm checks what raft promises to the members of one cluster. Several clusters may have the same ID, when
-// each was made from the same data by a restore or by --force-new-cluster. Then their members do not list each
-// other, or have one ID as well.
+// checkOneLeaderPerTerm checks raft's guarantee that a cluster has at most one leader per term. Separate clusters can
+// share a cluster ID if they were created from the same data by a restore or --force-new-cluster. Their members then
+// either do not list each other or have the same member ID, and are not compared.
 func (w *world) oneLeaderATerm() error {
 	for i := range w.members {
 		for j := range w.members[:i] {
@@ -418,7 +419,7 @@ func (w *world) oneLeaderATerm() error {
 	return nil
 }
 
-// Leaders returns the machines whose instance of a component believes that it leads.
+// Leaders returns the machines on which a component believes that it is the leader.
 func (w *world) Leaders(component string) []string {
 	for i, name := range electedComponents {
 		if name == component {
@@ -428,7 +429,7 @@ func (w *world) Leaders(component string) []string {
 	return nil
 }
 
-// Holder returns the machine named in a component's lock.
+// Holder returns the machine named in a component's leader election lock.
 func (w *world) Holder(component string) string {
 	for i, name := range electedComponents {
 		if name == component {
@@ -439,14 +440,14 @@ func (w *world) Holder(component string) string {
 	return ""
 }
 
-// lockKey says where a component keeps its lock.
+// lockKey identifies the object that a component uses as its leader election lock.
 type lockKey struct {
 	api.Key
-	kinds []*api.Resource // the first that names a holder counts
+	kinds []*api.Resource // candidate lock resources; the first that names a holder wins
 }
 
-// lockKeyOf returns where a component of the spec keeps its lock. Leases come before what older releases have: they all
-// write the Lease, too, from the release on that has one.
+// lockKeyOf returns the location of a component's lock, given its flags. Leases are tried before Endpoints, because
+// every release that supports a Lease lock also writes it.
 func lockKeyOf(component string, flags []spec.Flag) lockKey {
 	key := lockKey{Key: api.Key{Namespace: "kube-system", Name: component},
 		kinds: []*api.Resource{api.Leases, api.Endpoints}}
@@ -465,7 +466,7 @@ func lockKeyOf(component string, flags []spec.Flag) lockKey {
 	return key
 }
 
-// holder returns the identity in the lock.
+// holder returns the holder identity in the lock, or "".
 func (k *lockKey) holder(w *world) string {
 	for _, kind := range k.kinds {
 		for _, object := range w.Objects(kind) {
@@ -480,5 +481,5 @@ func (k *lockKey) holder(w *world) string {
 	return ""
 }
 
-// APIReady tells of every API server whether it is ready.
+// APIReady returns the readiness of every API server.
 func (w *world) APIReady() []truth.Ready { return w.ready }

@@ -13,32 +13,32 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models client-go's REST client (rest/request.go, rest/with_retry.go, v0.36): one connection an address for all
-// requests and watches, errors with the request's URL, up to ten retries of answers that say Retry-After, reads sent
-// again after a connection broke, rate limits (see Throttled). Leaves out: warnings.
+// Models client-go's REST client (rest/request.go, rest/with_retry.go, v0.36): one connection per address for all
+// requests and watches, errors that include the request URL, up to ten retries of responses with Retry-After, retries
+// of reads after a broken connection, and rate limits (see Throttled). Leaves out: warnings.
 
 const (
-	// maxRetries is how often a request is sent again (client-go rest/request.go NewRequest, v0.36).
+	// maxRetries is the maximum number of retries per request (client-go rest/request.go NewRequest, v0.36).
 	maxRetries = 10
-	// brokenRetryAfter is the wait before a read is sent again whose connection broke (rest/with_retry.go
+	// brokenRetryAfter is the delay before retrying a read whose connection broke (rest/with_retry.go
 	// retryAfterResponse).
 	brokenRetryAfter = time.Second
-	// defaultPort is where a server URL without a port leads.
+	// defaultPort is used if the server URL has no port.
 	defaultPort = ":443"
 )
 
-// ClientConfig is what a component's kubeconfig says.
+// ClientConfig holds the server address and credentials from a component's kubeconfig.
 type ClientConfig struct {
-	Server    string // https://lb-1:6443
-	User      string // system:node:worker-1, system:kube-scheduler, kubernetes-admin
+	Server    string // server URL, e.g. https://lb-1:6443
+	User      string // user name, e.g. system:node:worker-1, system:kube-scheduler or kubernetes-admin
 	Groups    []string
-	UserAgent string // kube-scheduler/v1.36.0
-	Token     string // that says who it is, and not User; "": none
-	TokenFile string // the same in a file
-	Authority string // who must have signed the server's certificate; "": it is not looked at
-	Expires   int64  // when the user's certificate does, in Unix seconds; 0: never
+	UserAgent string // e.g. kube-scheduler/v1.36.0
+	Token     string // bearer token; if set, it identifies the client instead of User
+	TokenFile string // path of a file that contains the bearer token
+	Authority string // CA that must have signed the server certificate; "" skips verification
+	Expires   int64  // expiry of the client certificate in Unix seconds; 0 means never
 	As        *api.Impersonation
-	Cause     sim.EventID // of all requests, for the trace; 0: each has what leads to it
+	Cause     sim.EventID // trace cause of all requests; if 0, each request uses the current cause
 }
 
 // restClient is the api.Client of a component.
@@ -47,12 +47,12 @@ type restClient struct {
 	transport *hardware.Transport
 	config    ClientConfig
 	address   string
-	release   *api.Release // that its User-Agent names; nil: none
-	limiter   *limiter     // nil: no limit
+	release   *api.Release // release named in the User-Agent, or nil
+	limiter   *limiter     // client-side rate limiter; nil means unlimited
 	spares    *exchangeSpares
 }
 
-// exchangeSpares is of exchanges that are over, and serves all clients again and again.
+// exchangePool recycles finished exchanges. All clients of a simulation share it.
 type exchangeSpares struct {
 	started sim.Spares[exchange]
 	awaited sim.Spares[awaited]
@@ -60,7 +60,7 @@ type exchangeSpares struct {
 
 type exchangeSparesKey struct{}
 
-// NewClient makes a client with a connection of its own, which is dialled when it is first needed.
+// NewClient returns a client with its own connection, which is dialed on first use.
 func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 	address := strings.TrimPrefix(strings.TrimSuffix(config.Server, "/"), "https://")
 	if !strings.Contains(address, ":") {
@@ -68,7 +68,7 @@ func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 	}
 	spares := p.Kernel().Memo(exchangeSparesKey{}, func() any { return new(exchangeSpares) })
 	_, version, _ := strings.Cut(config.UserAgent, "/")
-	release, err := api.ParseRelease(version) // some clients do not say theirs
+	release, err := api.ParseRelease(version) // some User-Agents have no version
 	old := err == nil && !release.HTTP2HealthCheck
 	transport := hardware.NewTransport(p, hardware.TransportConfig{NoPings: old})
 	p.Needs(transport.Silence)
@@ -76,15 +76,15 @@ func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 		spares: spares.(*exchangeSpares)}
 }
 
-// CloseConnections closes the connections of a client, and of those that share them: what is under way on them fails,
-// and the next request dials.
+// CloseConnections closes the connections of c, including for clients that share them. In-flight requests fail, and the
+// next request dials again.
 func CloseConnections(c api.Client) {
 	if rest := restOf(c); rest != nil {
 		rest.transport.Close()
 	}
 }
 
-// restOf returns the client that sends the requests of another one, nil if that is a test's.
+// unwrapRESTClient returns the restClient underlying c, or nil if c is a test fake.
 func restOf(c api.Client) *restClient {
 	if limited, ok := c.(*throttled); ok {
 		c = limited.Client
@@ -93,10 +93,10 @@ func restOf(c api.Client) *restClient {
 	return rest
 }
 
-// Scope returns the lifetime of the client's process.
+// Scope returns the scope of the client's process.
 func (c *restClient) Scope() *sim.Scope { return c.process.Scope() }
 
-// Do sends a request and waits for its answer.
+// Do sends a request and waits for the response.
 func (c *restClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	e := c.spares.awaited.Take()
 	e.client = c
@@ -109,7 +109,7 @@ func (c *restClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	return resp, err
 }
 
-// Start sends a request; done is called once with the answer.
+// Start sends a request asynchronously and calls done once with the result.
 func (c *restClient) Start(r *api.Request, done func(*api.Response, error)) {
 	e := c.spares.started.Take()
 	e.client = c
@@ -144,43 +144,43 @@ func (c *restClient) identify(r *api.Request) *api.Request {
 	return r
 }
 
-// resolver is who is told the outcome of a request: a future or a callback.
+// resolver receives the result of a request. It is a future or a callback.
 type resolver interface {
 	Resolve(resp *api.Response, err error)
 }
 
-// future hands the outcome to the process that waits in Do.
+// future passes the result of a request to the process that is blocked in Do.
 type future struct{ sim.Future[*api.Response] }
 
-// Resolve is Hand: an exchange does nothing after it.
+// Resolve hands the result directly to the waiting process. This is safe because it is the last step of an exchange.
 func (f *future) Resolve(resp *api.Response, err error) { f.Hand(resp, err) }
 
 type callback func(*api.Response, error)
 
-// Resolve calls it.
+// Resolve calls fn with the result.
 func (fn callback) Resolve(resp *api.Response, err error) { fn(resp, err) }
 
-// exchange is one request with its retries. Its deadline runs the exchange itself.
+// exchange is one request and its retries. It also serves as the callback of its own deadline timer (see Run).
 type exchange struct {
 	client   *restClient
 	request  *api.Request
-	done     resolver    // nil: nobody is told any more
-	kernel   *sim.Kernel // this and the next two are what an event of a watch touches
+	done     resolver    // receives the result; nil once the exchange has stopped
+	kernel   *sim.Kernel // kernel, on and sent are adjacent because every watch event uses them
 	on       func(api.WatchEvent)
 	sent     hardware.Exchange
 	deadline sim.Timer
 	retry    sim.Timer
 	attempts int32
-	unknown  bool // to others: its memory serves again when it is over
+	unknown  bool // no caller holds a reference, so the exchange is recycled when it finishes
 }
 
-// awaited is an exchange that a process waits for.
+// blockingExchange is an exchange whose result a process waits for.
 type awaited struct {
 	exchange
 	answer future
 }
 
-// start begins the request when it is its turn.
+// start sends the request as soon as the rate limiter allows.
 func (e *exchange) start() {
 	if wait := e.throttle(); wait > 0 {
 		e.retry = e.client.Scope().After(wait, throttling, e.begin)
@@ -189,7 +189,8 @@ func (e *exchange) start() {
 	}
 }
 
-// throttle takes the request's turn and returns how long it is away. Watches are never limited (rest/request.go Watch).
+// throttle takes a token from the rate limiter and returns how long the request must wait. Watches are never throttled
+// (rest/request.go Watch).
 func (e *exchange) throttle() time.Duration {
 	if e.client.limiter == nil || e.on != nil || e.request.SendInitialEvents {
 		return 0
@@ -197,8 +198,8 @@ func (e *exchange) throttle() time.Duration {
 	return e.client.limiter.take(e.request)
 }
 
-// begin sends for the first time. A request that waited for its turn has all its time before it (rest/request.go
-// request).
+// begin sends the first attempt. The timeout starts now, so time spent throttled does not count against it
+// (rest/request.go request).
 func (e *exchange) begin() {
 	if within := e.request.Within; within > 0 {
 		e.deadline = e.client.Scope().AfterRun(within, "client time-out", e)
@@ -206,7 +207,7 @@ func (e *exchange) begin() {
 	e.send()
 }
 
-// again sends once more, when it is the request's turn (rest/with_retry.go Before).
+// resend retries the request as soon as the rate limiter allows (rest/with_retry.go Before).
 func (e *exchange) again() {
 	if wait := e.throttle(); wait > 0 {
 		e.retry = e.client.Scope().After(wait, throttling, e.send)
@@ -217,7 +218,7 @@ func (e *exchange) again() {
 
 func (e *exchange) send() { e.client.transport.Begin(&e.sent, e.client.address, e.request, e) }
 
-// Message gets an event of a watch.
+// Message handles a watch event.
 func (e *exchange) Message(msg any) {
 	if on := e.on; on != nil {
 		event := msg.(*api.WatchEvent)
@@ -226,7 +227,7 @@ func (e *exchange) Message(msg any) {
 	}
 }
 
-// Ended gets the answer, or the end of a watch.
+// Ended handles the response to a request or the end of a watch.
 func (e *exchange) Ended(answer any, err error) {
 	if wait, again := e.retryAfter(err); again {
 		e.attempts++
@@ -241,7 +242,7 @@ func (e *exchange) Ended(answer any, err error) {
 	e.finish(resp, nil)
 }
 
-// finish tells the outcome. It is the last thing that an exchange does.
+// finish stops the exchange and delivers its result. The exchange must not be used afterward.
 func (e *exchange) finish(resp *api.Response, err error) {
 	done := e.done
 	e.stop()
@@ -253,8 +254,8 @@ func (e *exchange) finish(resp *api.Response, err error) {
 	}
 }
 
-// retryAfter says whether and when the request is sent again. Answers with Retry-After (429 and 5xx) are, for every
-// verb; broken connections only for reads, because a write may have happened.
+// retryAfter reports whether to retry the request, and after what delay. Responses with Retry-After (429 and 5xx) are
+// retried for every verb. Broken connections are retried only for reads, because a write may already have been applied.
 func (e *exchange) retryAfter(err error) (wait time.Duration, again bool) {
 	if err == nil || e.attempts >= maxRetries {
 		return 0, false
@@ -273,7 +274,7 @@ func (e *exchange) retryAfter(err error) (wait time.Duration, again bool) {
 	return brokenRetryAfter, read && broken
 }
 
-// Run is the deadline.
+// Run fails the request with a timeout. It is called when the deadline expires.
 func (e *exchange) Run() {
 	e.client.process.Kernel().Because(e.sent.Silence())
 	e.finish(nil, e.explain(sim.ErrTimeout))
@@ -286,7 +287,7 @@ func (e *exchange) stop() {
 	e.sent.Cancel()
 }
 
-// explain adds the URL to what a connection met, as net/http does; what the server said stays as it is.
+// wrapError adds the request URL to a transport error, as net/http does. API status errors are returned unchanged.
 func (e *exchange) explain(err error) error {
 	if saidByServer(err) {
 		return err
@@ -294,13 +295,13 @@ func (e *exchange) explain(err error) error {
 	return &requestError{request: e.request, server: e.client.config.Server, err: err}
 }
 
-// saidByServer tells an answer from what a connection met.
+// isStatusError reports whether err is a response from the server rather than a transport error.
 func saidByServer(err error) bool {
 	var status apierrors.APIStatus
 	return errors.As(err, &status)
 }
 
-// requestError is net/url's Error: what a request met that got no answer.
+// requestError is the equivalent of url.Error: the transport error of a request that got no response.
 type requestError struct {
 	request *api.Request
 	server  string
@@ -309,7 +310,7 @@ type requestError struct {
 
 func (e *requestError) Unwrap() error { return e.err }
 
-// Error is put together only when somebody reads it.
+// Error formats the message on demand, since most errors are never printed.
 func (e *requestError) Error() string {
 	return httpMethod(e.request) + " \"" + e.server + RequestPath(e.request) + "\": " + e.err.Error()
 }
@@ -328,7 +329,7 @@ func httpMethod(r *api.Request) string {
 	return "Get"
 }
 
-// RequestPath returns the path of the request's URL without its query: /api/v1/namespaces/default/pods/web-1.
+// RequestPath returns the URL path of r without the query, e.g. /api/v1/namespaces/default/pods/web-1.
 func RequestPath(r *api.Request) string {
 	if r.Resource == nil {
 		return r.Path

@@ -16,7 +16,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// clientBench is a client on worker-1 and whatever answers on cp-1.
+// clientFixture is a test setup with a client on worker-1 and a stub server on cp-1.
 type clientBench struct {
 	t      *testing.T
 	k      *sim.Kernel

@@ -15,26 +15,26 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models what the mains of kube-controller-manager and kube-scheduler share (cmd/*/app,
-// staging/src/k8s.io/component-base, v1.36): flags, health endpoints, the first look at the API. Leaves out: metrics,
-// profiling, authentication of callers.
+// Models the startup code that kube-controller-manager and kube-scheduler share (cmd/*/app,
+// staging/src/k8s.io/component-base, v1.36): flags, health endpoints and the first requests to the API server. Leaves
+// out: metrics, profiling, authentication of callers.
 
-// Flags are the command line flags of a component in one release: those that ksim models, and the names of the real
-// ones that it accepts and does nothing with.
+// Flags holds the command-line flags of a component in one release: the flags that ksim models, and the names of the
+// real flags that it accepts but ignores.
 type Flags struct {
 	*pflag.FlagSet
 	accepted []string
-	switches []string // accepted, and without a value
+	switches []string // ignored flags that take no value
 	checks   []flagCheck
 }
 
-// flagCheck is about values that must fit together.
+// flagCheck validates a combination of flag values.
 type flagCheck struct {
 	check func() error
 	flags []string
 }
 
-// NewFlags makes an empty set for a program.
+// NewFlags returns an empty flag set for the named program.
 func NewFlags(program string) *Flags {
 	set := pflag.NewFlagSet(program, pflag.ContinueOnError)
 	set.Usage = func() {}
@@ -45,10 +45,10 @@ func NewFlags(program string) *Flags {
 // Accept declares real flags that have no effect in ksim.
 func (f *Flags) Accept(names ...string) { f.accepted = append(f.accepted, names...) }
 
-// AcceptSwitches is Accept for flags that need no value.
+// AcceptSwitches is like Accept, for flags that take no value.
 func (f *Flags) AcceptSwitches(names ...string) { f.switches = append(f.switches, names...) }
 
-// Parse reads arguments. Of the hundreds of flags that are only accepted, pflag learns the few that are given.
+// Parse parses argv. Of the hundreds of ignored flags, only those that appear in argv are registered with pflag.
 func (f *Flags) Parse(argv []string) error {
 	for _, arg := range argv {
 		switch name, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "="); {
@@ -62,14 +62,14 @@ func (f *Flags) Parse(argv []string) error {
 	return f.FlagSet.Parse(argv)
 }
 
-// ignored is the value of a flag without effect. It takes anything.
+// ignoredValue is the pflag.Value of a flag that has no effect. It accepts any string.
 type ignored struct{}
 
 func (ignored) String() string   { return "" }
 func (ignored) Set(string) error { return nil }
 func (ignored) Type() string     { return "string" }
 
-// Names returns the names of the flags that are modelled, and of those that are only accepted, both sorted.
+// Names returns the sorted names of the modeled flags and of the flags that are accepted but ignored.
 func (f *Flags) Names() (modelled, accepted []string) {
 	f.VisitAll(func(flag *pflag.Flag) {
 		if _, is := flag.Value.(ignored); !is {
@@ -81,13 +81,13 @@ func (f *Flags) Names() (modelled, accepted []string) {
 	return modelled, accepted
 }
 
-// Check has the values of flags looked at by whoever looks at flags before a run. The component itself looks at them
-// when it needs them, and ends as the real one does.
+// Check registers a check of the given flags, which Problems runs when flags are validated before a simulation. The
+// component also validates the values when it uses them, and exits as the real one does.
 func (f *Flags) Check(check func() error, flags ...string) {
 	f.checks = append(f.checks, flagCheck{check, flags})
 }
 
-// Problems calls tell with each problem that values have with each other, and the flags that may be at fault.
+// Problems runs the registered checks and calls report with each error and the flags that may have caused it.
 func (f *Flags) Problems(tell func(err error, flags []string)) {
 	for _, c := range f.checks {
 		if err := c.check(); err != nil {
@@ -96,8 +96,8 @@ func (f *Flags) Problems(tell func(err error, flags []string)) {
 	}
 }
 
-// ParseOrExit parses a process's arguments, without the program's name. When they are wrong the process ends with the
-// real program's message and exit code 1, and false is returned.
+// ParseOrExit parses the arguments of process p, excluding the program name. If they are invalid, the process exits
+// with status 1 and the real program's message, and ParseOrExit returns false.
 func (f *Flags) ParseOrExit(p *hardware.Process, argv []string) bool {
 	if err := f.Parse(argv); err != nil {
 		p.Exit(1, "Error: "+err.Error())
@@ -126,24 +126,25 @@ func AddLeaderElectionFlags(f *Flags, release *api.Release, component string, c 
 	f.Check(c.CheckLock, "leader-elect-resource-lock")
 }
 
-// Health answers /healthz, /livez and /readyz on a port of a process. Requests and answers are *api.Request (Path) and
-// *api.Response.
+// Health serves /healthz, /livez and /readyz for a process. Requests are *api.Request (only Path is used) and responses
+// are *api.Response.
 type Health struct {
 	check   func() error
 	serving bool
 	held    []*hardware.Call
 }
 
-// ListenHealth opens the port; nothing is answered before Serve, as the real components listen before they have looked
-// up what they need to serve. check says what is wrong: 500 instead of 200. The process ends with 1 when the port is
-// taken.
+// ListenHealth opens the health port. Requests are held until Serve is called, because the real components listen
+// before they have loaded their serving configuration. If check returns an error, the endpoints return 500 instead of
+// 200. The process exits with status 1 if the port is in use.
 func ListenHealth(p *hardware.Process, port int, check func() error) *Health {
 	h := &Health{check: check}
 	h.Listen(p, port)
 	return h
 }
 
-// Listen opens a further port with the same answers: the insecure one of older releases. 0 is none.
+// Listen serves the same endpoints on an additional port, such as the insecure port of older releases. It does nothing
+// if port is 0.
 func (h *Health) Listen(p *hardware.Process, port int) {
 	if port == 0 || !p.Alive() {
 		return
@@ -160,7 +161,7 @@ func (h *Health) Listen(p *hardware.Process, port int) {
 	}
 }
 
-// Serve begins to answer.
+// Serve starts responding to requests, including those received since ListenHealth.
 func (h *Health) Serve() {
 	h.serving = true
 	for _, call := range h.held {
@@ -185,12 +186,13 @@ func (h *Health) answer(call *hardware.Call) {
 	call.Reply(response)
 }
 
-// apiServerPoll is how often the API server's health is asked for (controller-manager/app/helper.go WaitForAPIServer).
+// apiServerPoll is the interval between health checks of the API server (controller-manager/app/helper.go
+// WaitForAPIServer).
 const apiServerPoll = time.Second
 
-// LookUpAuthentication reads what a component with --authentication-kubeconfig must know before it serves: the
-// ConfigMap extension-apiserver-authentication. That it does not exist is no error here: nothing depends on its
-// content. The lookup has no time-out but the server's; its error ends the real program with exit code 1.
+// LookUpAuthentication reads the extension-apiserver-authentication ConfigMap, as a component with
+// --authentication-kubeconfig must before it serves. A missing ConfigMap is not an error, because ksim does not use its
+// content. Only the server's timeout applies to the request. The real program exits with status 1 if it fails.
 func LookUpAuthentication(p *sim.Proc, client api.Client) error {
 	_, err := client.Do(p, &api.Request{Verb: api.Get, Resource: api.ConfigMaps, Namespace: "kube-system",
 		Name: "extension-apiserver-authentication"})
@@ -200,8 +202,8 @@ func LookUpAuthentication(p *sim.Proc, client api.Client) error {
 	return errors.New("unable to load configmap based request-header-client-ca-file: " + err.Error())
 }
 
-// WaitForAPIServer asks for /healthz each second until it is 200, at most within; it returns the last error otherwise
-// (controller-manager/app/helper.go, v0.36).
+// WaitForAPIServer polls /healthz every second until it returns 200. If that takes longer than timeout, it returns the
+// last error (controller-manager/app/helper.go, v0.36).
 func WaitForAPIServer(p *sim.Proc, client api.Client, within time.Duration) error {
 	deadline := p.Now().Add(within)
 	for {

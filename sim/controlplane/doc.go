@@ -1,14 +1,17 @@
-// Package controlplane models what the programs around the API server share: client-go's informers, work queues, leader
-// election and event recorder, and the frame of a component with its flags and health port.
+// Package controlplane models the code that clients of the API server share: client-go's REST client, informers, work
+// queues, leader election and event recorder, and the flags and health endpoints of a component.
 //
-// It leaves out what no failure shows: metrics, tracing, resync periods and shared informers' per-handler buffers
-// (handlers run at once). A streaming list comes in one piece, and the watch that it begins is a request of its own.
+// It leaves out details that do not affect failure behavior: metrics, tracing, resync periods and the per-handler
+// buffers of shared informers (handlers run immediately). A streaming list arrives as a single response, and the watch
+// that follows it is a separate request.
 //
-// What always holds: an informer's objects are shared and never changed; handlers see every object's states in order,
-// though not every state; a key is never synced by two workers at once; a component acts as lease holder only from the
-// write that made it one until the deadline for renewing has passed; whoever acts on a change has that change as cause.
+// Invariants: objects in an informer's cache are shared and never modified; handlers see the states of each object in
+// order, but may miss some; two workers never sync the same key concurrently; a component acts as Lease holder only
+// from the write that acquired the Lease until its renew deadline expires; an action triggered by a change has that
+// change as its cause in the trace.
 //
-// Informers and queues are driven by callbacks of the client's scope; workers and leader election are processes.
+// Informers and queues are driven by callbacks in the client's scope; workers and leader election run as simulated
+// processes.
 //
 // Start reading at Informer, then WorkQueue.Run, then LeaderElector.Run.
 package controlplane

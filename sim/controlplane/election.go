@@ -14,42 +14,42 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models client-go's leader election (tools/leaderelection/leaderelection.go, v0.36, and what differs in v8 to v0.37):
-// acquire, renew with the fast path, release, the health check of who leads. Leaves out: coordinated leader election
-// (alpha in v1.31, off by default in every release).
+// Models client-go's leader election (tools/leaderelection/leaderelection.go, v0.36, with the differences from v8 to
+// v0.37): acquiring, renewing (including the fast path) and releasing the lock, and the leader's health check. Leaves
+// out: coordinated leader election (alpha in v1.31, off by default in every release).
 
-// LeaderElectionConfig says what is competed for and how patiently.
+// LeaderElectionConfig specifies the lock and the timing of a leader election.
 type LeaderElectionConfig struct {
 	api.ElectionFacts
 
 	Enabled       bool
-	LeaseDuration time.Duration // how long others wait after they saw the last renewal
-	RenewDeadline time.Duration // after which a holder that cannot renew gives up
-	RetryPeriod   time.Duration // between two tries
-	ResourceLock  string        // leases, endpoints, configmaps, endpointsleases, configmapsleases
+	LeaseDuration time.Duration // how long other candidates wait after they observed the last renewal
+	RenewDeadline time.Duration // how long the holder retries a renewal before it stops leading
+	RetryPeriod   time.Duration // interval between attempts to acquire or renew the lock
+	ResourceLock  string        // lock type: leases, endpoints, configmaps, endpointsleases or configmapsleases
 	Namespace     string
 	Name          string
-	// ReleaseOnCancel has a leader that stops leading write an empty holder.
+	// ReleaseOnCancel makes the leader clear the lock's holder identity when it stops leading.
 	ReleaseOnCancel bool
-	// Reporter is the component that LeaderElection events name, "" for Name.
+	// Reporter is the source component of LeaderElection Events. It defaults to Name.
 	Reporter string
 	// NoEvents is set for a lock without an event recorder.
 	NoEvents bool
-	// Identity is the candidate's name in the lock; "": the machine's name and a new UUID.
+	// Identity is the candidate's name in the lock. It defaults to the machine name followed by a new UUID.
 	Identity string
-	// RequestTimeout limits each request; 0: as the components of Kubernetes do.
+	// RequestTimeout is the timeout of each request. If it is 0, the timeout is that of the Kubernetes components.
 	RequestTimeout time.Duration
 }
 
-// DefaultLeaderElection returns component-base's defaults (config/v1alpha1/defaults.go, the same in every release):
-// 15 s, 10 s, 2 s, in kube-system.
+// DefaultLeaderElection returns component-base's defaults (config/v1alpha1/defaults.go, the same in every release): a
+// lease duration of 15s, a renew deadline of 10s, a retry period of 2s and a lock in kube-system.
 func DefaultLeaderElection(name string, release *api.Release) LeaderElectionConfig {
 	return LeaderElectionConfig{ElectionFacts: release.ElectionFacts, Enabled: true, LeaseDuration: 15 * time.Second,
 		RenewDeadline: 10 * time.Second, RetryPeriod: 2 * time.Second, ResourceLock: string(release.LeaderElectLock),
 		Namespace: "kube-system", Name: name}
 }
 
-// CheckTimes says which durations contradict each other, in client-go's words.
+// CheckTimes returns client-go's error if the durations are invalid or inconsistent.
 func (c *LeaderElectionConfig) CheckTimes() error {
 	switch {
 	case !c.Enabled:
@@ -69,16 +69,17 @@ func (c *LeaderElectionConfig) CheckTimes() error {
 }
 
 const (
-	// jitterPerMille spreads the tries to acquire over 1 to 2.2 retry periods (leaderelection.JitterFactor = 1.2).
+	// jitterPerMille spreads attempts to acquire the lock over 1 to 2.2 retry periods (leaderelection.JitterFactor =
+	// 1.2).
 	jitterPerMille = 1200
-	// expiredTolerance is how long after its lease has expired a leader is still called healthy
-	// (NewLeaderHealthzAdaptor in the mains).
+	// expiredTolerance is how long a leader is still reported healthy after its lease has expired (the argument of
+	// NewLeaderHealthzAdaptor in the components).
 	expiredTolerance = 20 * time.Second
-	// never is when what has never been observed was observed.
+	// never is a sentinel for an unset time. It lies in the distant past.
 	never sim.Time = -1 << 62
 )
 
-// LeaderElector competes for a lock. A process that has the Identity of the holder continues as the holder.
+// LeaderElector competes for a lock. A process with the same Identity as the current holder continues as the holder.
 type LeaderElector struct {
 	Identity string
 
@@ -90,17 +91,17 @@ type LeaderElector struct {
 	random   *sim.Stream
 
 	leading    bool
-	observed   LeaderElectionRecord // read or written last
-	observedAt sim.Time             // when it was first seen, by the local clock: the times in it are never compared
-	read       lockState            // read last
-	seenBy     sim.EventID          // the write of the record that was observed
-	renewed    sim.EventID          // our own last successful write
+	observed   LeaderElectionRecord // the record most recently read or written
+	observedAt sim.Time             // local time when that record was first seen; its own timestamps are never compared
+	read       lockState            // the lock state most recently read
+	seenBy     sim.EventID          // trace event of the write that produced the observed record
+	renewed    sim.EventID          // trace event of this elector's last successful write
 	waitedFor  LeaderElectionRecord
 	standby    standby
 }
 
-// NewLeaderElector makes an elector for the process.
-// Errors: durations that contradict each other, a lock that the release does not have; texts are client-go's.
+// NewLeaderElector returns an elector for process p. It returns client-go's error if the durations are inconsistent or
+// the release does not support the lock type.
 func NewLeaderElector(p *hardware.Process, client api.Client, config LeaderElectionConfig) (*LeaderElector, error) {
 	if err := config.CheckTimes(); err != nil {
 		return nil, err
@@ -115,16 +116,18 @@ func NewLeaderElector(p *hardware.Process, client api.Client, config LeaderElect
 	return elector, err
 }
 
-// IsLeader reports whether the record that the elector saw or wrote last names it as the holder.
+// IsLeader reports whether the last record that the elector read or wrote names it as the holder.
 func (le *LeaderElector) IsLeader() bool { return le.observed.HolderIdentity == le.Identity }
 
-// Leader returns whom the elector saw holding the lock last, "" nobody.
+// Leader returns the identity of the last observed lock holder, or "" if there is none.
 func (le *LeaderElector) Leader() string { return le.observed.HolderIdentity }
 
-// Leading reports whether what the lock guards is running. It goes on for up to RenewDeadline after the lock was lost.
+// Leading reports whether the work guarded by the lock is running. The work can continue for up to RenewDeadline after
+// the lock is lost.
 func (le *LeaderElector) Leading() bool { return le.leading }
 
-// Check says that a leader has not renewed its lock for long, for its health endpoints (HealthzAdaptor.Check).
+// Check returns an error if the elector is the leader but its lease expired more than expiredTolerance ago. It backs
+// the health endpoints (HealthzAdaptor.Check).
 func (le *LeaderElector) Check() error {
 	if le.IsLeader() && le.kernel.Now().Sub(le.observedAt) > le.config.LeaseDuration+expiredTolerance {
 		return fmt.Errorf("failed election to renew leadership on lease %s", le.config.Name)
@@ -132,8 +135,8 @@ func (le *LeaderElector) Check() error {
 	return nil
 }
 
-// Run waits, however long, until it holds the lock, calls started in a process of its own, and returns when the lock
-// could not be renewed for RenewDeadline. What was started is left to the caller.
+// Run blocks until it acquires the lock, calls started in a new process, and returns once it has failed to renew the
+// lock for RenewDeadline. The caller is responsible for stopping what started began.
 func (le *LeaderElector) Run(p *sim.Proc, started func(p *sim.Proc)) {
 	le.acquire(p)
 	le.lead(true)
@@ -141,7 +144,8 @@ func (le *LeaderElector) Run(p *sim.Proc, started func(p *sim.Proc)) {
 	le.renew(p)
 }
 
-// Stop tells that Run and what the lock guards have been stopped. A leader releases its lock; then exit is called.
+// Stop notifies the elector that Run and the work guarded by the lock have been stopped. It releases the lock if it is
+// leading, then calls exit.
 func (le *LeaderElector) Stop(exit func()) {
 	if !le.leading {
 		exit()
@@ -183,8 +187,9 @@ func (le *LeaderElector) renew(p *sim.Proc) {
 	}
 }
 
-// renewOnce tries every RetryPeriod until it worked or RenewDeadline has passed. A try that takes longer than the
-// period is followed by the next at once: the ticker keeps one tick (apimachinery wait.PollUntilContextTimeout).
+// renewOnce tries to renew the lock every RetryPeriod until it succeeds or RenewDeadline has passed. If an attempt
+// takes longer than the period, the next starts immediately, because the ticker buffers one tick (apimachinery
+// wait.PollUntilContextTimeout).
 func (le *LeaderElector) renewOnce(p *sim.Proc) bool {
 	start := p.Now()
 	for tick := time.Duration(0); ; tick++ {
@@ -206,8 +211,9 @@ func (le *LeaderElector) renewOnce(p *sim.Proc) bool {
 	}
 }
 
-// poll is renewOnce of client-go v8 (v1.11): it waits first, nothing ends a try but its answer, ticks that come during
-// a try are lost, and there is a last try at the deadline (apimachinery wait.Poll).
+// renewOnceLegacy is renewOnce as implemented in client-go v8 (Kubernetes v1.11). It waits before the first attempt,
+// attempts have no timeout, ticks during an attempt are dropped, and a final attempt is made at the deadline
+// (apimachinery wait.Poll).
 func (le *LeaderElector) poll(p *sim.Proc) bool {
 	start := p.Now()
 	for {
@@ -223,7 +229,8 @@ func (le *LeaderElector) poll(p *sim.Proc) bool {
 	}
 }
 
-// tryAcquireOrRenew takes at most within (Forever: no limit but each request's own).
+// tryAcquireOrRenew makes one attempt to acquire or renew the lock and reports whether it succeeded. If timeout is
+// sim.Forever, only the per-request timeout applies.
 func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, within time.Duration) bool {
 	start := p.Now()
 	limit := le.limit(start, within)
@@ -277,8 +284,8 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, within time.Duration) bo
 	return true
 }
 
-// limit is until when requests may take that are sent in a round which began at start: the time-out of the client that
-// is made for the lock, and what is left of the round.
+// limit returns the time limits for the requests of an attempt that began at start: the per-request timeout of the
+// lock's client, and the deadline of the attempt.
 func (le *LeaderElector) limit(start sim.Time, within time.Duration) requestLimit {
 	l := requestLimit{each: sim.Forever, end: never}
 	switch le.config.ElectionTimeouts {
@@ -316,8 +323,8 @@ func (le *LeaderElector) clock() time.Time {
 	return le.process.Machine().Clock().Now().UTC().Truncate(time.Microsecond)
 }
 
-// Release writes an empty holder, which the next candidate takes at its next look (ReleaseOnCancel). It takes at most
-// the renew deadline.
+// Release clears the lock's holder identity so that another candidate can acquire the lock on its next attempt
+// (ReleaseOnCancel). It takes at most RenewDeadline and reports whether it succeeded.
 func (le *LeaderElector) Release(p *sim.Proc) bool {
 	limit := le.limit(p.Now(), le.config.RenewDeadline)
 	for {
@@ -349,7 +356,8 @@ func (le *LeaderElector) object() string {
 	return le.lock.objects()[0].of.Singular + "/" + le.config.Namespace + "/" + le.config.Name
 }
 
-// silence returns, for the trace, why the candidate on a machine may not have renewed the lock since it last did.
+// missedRenewalCause returns the trace event that may have kept the candidate on machine from renewing the lock since
+// the given renewal, or 0.
 func (le *LeaderElector) silence(machine string, renewal sim.EventID) sim.EventID {
 	m := le.process.Machine().Datacenter().Machine(machine)
 	if m == nil || renewal == 0 {
@@ -358,7 +366,8 @@ func (le *LeaderElector) silence(machine string, renewal sim.EventID) sim.EventI
 	return m.Absent(le.process.Name, le.kernel.Trace().Event(renewal).T)
 }
 
-// explainTakeover makes what silenced the former holder the cause of the write that takes the lock over.
+// setTakeoverCause attributes the write that takes over the lock to the event that kept the previous holder from
+// renewing it.
 func (le *LeaderElector) explainTakeover(old LeaderElectionRecord) {
 	if old.HolderIdentity != "" {
 		le.kernel.Because(cmp.Or(le.silence(machineOf(old.HolderIdentity), le.seenBy), le.seenBy))
@@ -397,14 +406,15 @@ func (le *LeaderElector) stoppedLeading() {
 	le.record("stopped leading", event)
 }
 
-// machineOf is the machine that a holder's identity begins with, as all that NewLeaderElector makes do.
+// machineOf returns the machine name from a holder identity. Identities generated by NewLeaderElector start with the
+// machine name.
 func machineOf(identity string) string {
 	machine, _, _ := strings.Cut(identity, "_")
 	return machine
 }
 
-// record writes the LeaderElection event objects, one for each object of the lock, and the trace event (client-go
-// resourcelock RecordEvent).
+// record writes a LeaderElection Event for each of the lock's objects and emits the trace event (client-go resourcelock
+// RecordEvent).
 func (le *LeaderElector) record(what string, event sim.Event) {
 	event.Object = le.object()
 	if le.config.NoEvents {

@@ -14,7 +14,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// contest is an API server and machines that compete for one lock.
+// electionFixture is a test setup with a fake API server and candidates that compete for one lock.
 type contest struct {
 	t      *testing.T
 	kernel *sim.Kernel
@@ -22,7 +22,7 @@ type contest struct {
 	dc     *hardware.Datacenter
 	config LeaderElectionConfig
 
-	release bool // on SIGTERM
+	release bool // candidates release the lock on SIGTERM
 }
 
 func newContest(t *testing.T, seed uint64) *contest {
@@ -71,14 +71,14 @@ func (c *contest) holder() string {
 	return ""
 }
 
-// renewed is when the lock was last written, by the clock of the machines, which show the same.
+// lastRenewTime returns the Lease's renewTime as simulation time. It assumes that no machine's clock is skewed.
 func (c *contest) renewed() sim.Time {
 	return sim.Time(c.lease().RenewTime.Sub(c.kernel.Wall(0)))
 }
 
 func (c *contest) at(d time.Duration) { require.NoError(c.t, c.kernel.RunUntil(sim.Time(d))) }
 
-// runUntil steps by 10 ms until the condition holds and returns when.
+// runUntil advances the simulation in steps of 10ms until cond returns true, and returns the simulation time.
 func (c *contest) runUntil(cond func() bool) time.Duration {
 	for !cond() {
 		c.at(c.kernel.Now().Duration() + 10*time.Millisecond)
@@ -87,7 +87,8 @@ func (c *contest) runUntil(cond func() bool) time.Duration {
 	return c.kernel.Now().Duration()
 }
 
-// Measured: a manager started when the record names a dead holder waits 15.5 to 17.9 s, however old the record is.
+// Measured on a real cluster: a controller manager that starts while the lock names a dead holder waits 15.5s to 17.9s,
+// regardless of the record's age.
 func TestRestartedHolderIsAStrangerToItsOwnLease(t *testing.T) {
 	c := newContest(t, 1)
 	c.join("cp-1").Signal(hardware.SIGKILL)
@@ -172,8 +173,8 @@ func TestTakeoverIsExplainedByTheFaultThatSilencedTheHolder(t *testing.T) {
 	assert.Equal(t, fault, write.Cause)
 }
 
-// A leader that is stopped for longer than its lease does not know it, and goes on with its work when it continues:
-// until its deadline for renewing has passed two lead.
+// A leader that is paused for longer than its lease duration does not notice, and resumes its work when it is
+// continued. There are two leaders until its renew deadline expires.
 func TestAPausedLeaderLeadsBesideItsSuccessorUntilItsDeadline(t *testing.T) {
 	c := newContest(t, 11)
 	first := c.join("cp-1")
@@ -219,7 +220,7 @@ func TestAPausedLeaderThatNobodyReplacedGoesOn(t *testing.T) {
 	}
 }
 
-// Only whether the record has changed counts, and since when by the candidate's own monotonic clock.
+// Lease expiry depends only on when the candidate last saw the record change, measured by its own monotonic clock.
 func TestClockJumpsMoveNoLock(t *testing.T) {
 	c := newContest(t, 13)
 	c.join("cp-1")
@@ -241,7 +242,7 @@ func TestClockJumpsMoveNoLock(t *testing.T) {
 	assert.True(t, took >= 13*time.Second && took <= 24*time.Second, "a renewTime in the future delays nobody: %s", took)
 }
 
-// Whoever looks first makes a lock anew that somebody has deleted; a leader that was late leaves.
+// The first candidate to poll recreates a deleted lock. If that is not the leader, the leader exits.
 func TestADeletedLockHasOneLeaderInTheEnd(t *testing.T) {
 	kept := 0
 	for seed := range uint64(20) {
@@ -250,7 +251,7 @@ func TestADeletedLockHasOneLeaderInTheEnd(t *testing.T) {
 		c.at(time.Second)
 		c.join("cp-2")
 		c.at(30*time.Second + time.Duration(seed)*100*time.Millisecond)
-		c.dc.Stir() // as the start of a kubectl does
+		c.dc.Stir() // wake the cluster, as running kubectl would
 		c.server.Remove(c.server.Get(api.Leases, "kube-system", "kube-controller-manager"))
 		c.at(50 * time.Second)
 		assert.Len(t, c.leaders(), 1)

@@ -9,12 +9,12 @@ import (
 // Models kube-controller-manager's UIDTrackingControllerExpectations and slowStartBatch
 // (pkg/controller/controller_utils.go, pkg/controller/replicaset/replica_set.go, v1.36).
 
-// expectationsTimeout is after how long a controller stops waiting for what it did to appear in its cache
+// expectationsTimeout is how long a controller waits for its own writes to appear in its cache
 // (pkg/controller/controller_utils.go ExpectationsTimeout, v1.36).
 const expectationsTimeout = 5 * time.Minute
 
-// Expectations keep a controller from acting twice: what it has created or deleted counts as done although its informer
-// does not show it yet.
+// Expectations tracks the creations and deletions that a controller has requested but not yet seen in its informer, so
+// that it does not repeat them.
 type Expectations struct {
 	kernel *sim.Kernel
 	byKey  map[Key]*expectation
@@ -26,17 +26,17 @@ type expectation struct {
 	since     sim.Time
 }
 
-// NewExpectations makes an empty set.
+// NewExpectations returns an empty set of expectations.
 func NewExpectations(k *sim.Kernel) *Expectations {
 	return &Expectations{kernel: k, byKey: map[Key]*expectation{}}
 }
 
-// ExpectCreations says that n objects are about to be created for owner.
+// ExpectCreations records that n objects are about to be created for owner.
 func (x *Expectations) ExpectCreations(owner Key, n int) {
 	x.byKey[owner] = &expectation{creations: n, since: x.kernel.Now()}
 }
 
-// ExpectDeletions says that these objects are about to be deleted for owner.
+// ExpectDeletions records that the given objects are about to be deleted for owner.
 func (x *Expectations) ExpectDeletions(owner Key, objects []Key) {
 	e := &expectation{deletions: make(map[Key]struct{}, len(objects)), since: x.kernel.Now()}
 	for _, key := range objects {
@@ -45,37 +45,38 @@ func (x *Expectations) ExpectDeletions(owner Key, objects []Key) {
 	x.byKey[owner] = e
 }
 
-// Expect is both at once.
+// Expect records both expected creations and expected deletions for owner.
 func (x *Expectations) Expect(owner Key, creations int, deletions []Key) {
 	x.ExpectDeletions(owner, deletions)
 	x.byKey[owner].creations = creations
 }
 
-// CreationObserved counts a creation as seen, or as failed.
+// CreationObserved records that one of owner's expected creations was observed or has failed.
 func (x *Expectations) CreationObserved(owner Key) {
 	if e := x.byKey[owner]; e != nil {
 		e.creations--
 	}
 }
 
-// DeletionObserved counts the deletion of that object as seen, or as failed.
+// DeletionObserved records that the expected deletion of object was observed or has failed.
 func (x *Expectations) DeletionObserved(owner, object Key) {
 	if e := x.byKey[owner]; e != nil {
 		delete(e.deletions, object)
 	}
 }
 
-// Satisfied reports whether owner may be synced: all has been seen, or five minutes have passed, or nothing is known.
+// Satisfied reports whether owner may be synced, which is the case if its expectations are fulfilled, have expired
+// after five minutes, or were never set.
 func (x *Expectations) Satisfied(owner Key) bool {
 	e := x.byKey[owner]
 	return e == nil || e.creations <= 0 && len(e.deletions) == 0 || x.kernel.Now().Sub(e.since) > expectationsTimeout
 }
 
-// Delete forgets owner.
+// Delete removes the expectations of owner.
 func (x *Expectations) Delete(owner Key) { delete(x.byKey, owner) }
 
-// Parallel calls fn for 0 to n-1 at the same time, each in a process of its own, and waits for all. It returns how many
-// succeeded and the first error in the order of i.
+// Parallel calls fn concurrently for each i from 0 to n-1 and waits for all calls to return. It returns the number of
+// successful calls and the error with the lowest i.
 func Parallel(p *sim.Proc, n int, fn func(p *sim.Proc, i int) error) (succeeded int, err error) {
 	if n == 1 {
 		if err = fn(p, 0); err == nil {
@@ -97,7 +98,7 @@ func Parallel(p *sim.Proc, n int, fn func(p *sim.Proc, i int) error) (succeeded 
 		})
 	}
 	if n > 0 {
-		_, _ = done.Await(p, sim.Forever) // cannot fail: no deadline
+		_, _ = done.Await(p, sim.Forever) // Await cannot fail without a deadline
 	}
 	p.Because(cause)
 	for _, e := range errs {
@@ -110,8 +111,8 @@ func Parallel(p *sim.Proc, n int, fn func(p *sim.Proc, i int) error) (succeeded 
 	return succeeded, err
 }
 
-// SlowStartBatch calls fn count times in batches of 1, 2, 4 ... at a time, and stops after the first batch with an
-// error: what cannot work is not tried a thousand times at once.
+// SlowStartBatch calls fn count times in concurrent batches of 1, 2, 4 and so on. It stops after the first batch with
+// an error, so that a request that is bound to fail is not sent a thousand times.
 func SlowStartBatch(p *sim.Proc, count int, fn func(p *sim.Proc, i int) error) (succeeded int, err error) {
 	remaining := count
 	for batch := min(count, 1); batch > 0; batch = min(2*batch, remaining) {

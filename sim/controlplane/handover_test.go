@@ -14,21 +14,23 @@ import (
 	"ksim/sim/internal/samples"
 )
 
-// How long a lock takes to change hands, as distributions: seconds from the end of its holder until another has it.
-// Recorded on kube-controller-manager and kube-scheduler v1.36.0.
+// Leader failover times, in seconds from the termination of the lock holder until another candidate acquires the lock.
+// Recorded with kube-controller-manager and kube-scheduler v1.36.0.
 var (
-	// Two controller managers, SIGKILL and SIGTERM of the holder; it does not release.
+	// Failover times with two controller managers after SIGKILL or SIGTERM of the holder, which does not release the
+	// lock.
 	recordedSIGKILL = samples.Sample{17.085, 17.740, 20.348, 14.447, 18.796, 19.184, 18.186}
 	recordedSIGTERM = samples.Sample{18.059, 14.620, 18.992, 13.872, 19.841}
-	// The same, from the holder's last renewal.
+	// The same failovers, measured from the holder's last renewal.
 	recordedRenewal = samples.Sample{18.399, 18.065, 21.996, 16.240, 19.380, 19.713, 18.989,
 		18.470, 16.309, 19.954, 15.826, 20.064}
-	// Three of each; the holders' machine killed, its API server or etcd lost, its power cut.
+	// Failover times with three instances of each component after the holders' machine was killed, lost its API server or
+	// etcd, or lost power.
 	recordedOfThree = samples.Sample{15.58, 16.96, 16.61, 16.09, 14.5, 20.65, 16.62, 15.34, 16.71, 18.5}
 )
 
-// handOver is a lock that changes hands again and again: its holder is killed at any moment, and comes back as a
-// candidate some time after another has taken over.
+// failoverFixture causes repeated leader failovers. It kills the lock holder at a random time and restarts it as a
+// candidate once another has taken over.
 type handOver struct {
 	*contest
 	random *sim.Stream
@@ -49,7 +51,8 @@ func newHandOver(t *testing.T, seed uint64, candidates int) *handOver {
 
 func (h *handOver) pass(d time.Duration) { h.at(h.kernel.Now().Duration() + d) }
 
-// once ends the holder's process and returns how long it took from then, and from the last renewal.
+// failOver sends sig to the lock holder and returns the seconds until the takeover, measured from the signal and from
+// the last renewal.
 func (h *handOver) once(sig hardware.Signal) (fromEnd, fromRenewal float64) {
 	h.pass(h.random.Between(8*time.Second, 12*time.Second))
 	old, renewed := h.holder(), h.renewed()
@@ -94,8 +97,8 @@ func TestOneOfTwoStandbysTakesTheLockAsRecorded(t *testing.T) {
 	}
 }
 
-// nextLook is the share of standbys that look at a lock within x seconds of any moment, when they look every 2 to
-// 4.4 s: the residual life of a renewal process.
+// nextPollCDF returns the probability that a standby polls the lock within x seconds of an arbitrary moment, given a
+// poll interval of 2s to 4.4s. This is the residual life distribution of a renewal process.
 func nextLook(x float64) float64 {
 	switch {
 	case x <= 0:
@@ -122,7 +125,7 @@ func TestAReleasedLockIsTakenAtTheStandbysNextLook(t *testing.T) {
 	}
 }
 
-// Standbys whose looks at the lock were left out take it when those that have made them all do.
+// Standbys whose polls were skipped acquire the lock at the same time as standbys that made every poll.
 func TestStandbysThatRestedTakeTheLockAsIfTheyHadNot(t *testing.T) {
 	taken := func(seed uint64, stirred bool) (by string, at time.Duration, steps uint64) {
 		h := newHandOver(t, seed, 3)
@@ -148,8 +151,8 @@ func TestStandbysThatRestedTakeTheLockAsIfTheyHadNot(t *testing.T) {
 	}
 }
 
-// A standby that first sees the lock long after anything has happened takes neither a dead holder for a living one, nor
-// a lock that was released for one that is held, whatever its release makes of those.
+// A standby that first reads the lock long after the last write must not mistake a dead holder for a live one, or a
+// released lock for a held one, however its release treats an empty holder.
 func TestStandbyDoesNotRestBeforeItHasSeenARenewal(t *testing.T) {
 	for _, end := range []hardware.Signal{hardware.SIGKILL, hardware.SIGTERM} {
 		for _, free := range []bool{false, true} {
@@ -169,8 +172,8 @@ func TestStandbyDoesNotRestBeforeItHasSeenARenewal(t *testing.T) {
 	}
 }
 
-// A standby that cannot read the lock for a while after its holder died finds it renewed since its last look, by a dead
-// holder. With external etcd that happens when an API server has lost a member at the same time.
+// If a standby cannot read the lock for a while after the holder dies, it then sees the dead holder's last renewal as a
+// change. This happens with external etcd when an API server loses an etcd member at the same time.
 func TestStandbyDoesNotRestOnTheLastRenewalOfADeadHolder(t *testing.T) {
 	c := newContest(t, 1)
 	holder := c.join("cp-1")
@@ -184,8 +187,8 @@ func TestStandbyDoesNotRestOnTheLastRenewalOfADeadHolder(t *testing.T) {
 	require.Less(t, taken, time.Minute+35*time.Second, "12 s, a look, and leaseDurationSeconds")
 }
 
-// After a rest a renewal counts as seen when the look that was left out would have found it; a record that has come
-// back from a snapshot, older than the last that was read, is as new as any.
+// After a standby wakes, a renewal counts as observed at the skipped poll that would have seen it. A record restored
+// from a snapshot, which is older than the last one read, counts as new.
 func TestOnlyRenewalsWereSeenDuringARest(t *testing.T) {
 	c := newContest(t, 1)
 	var writes []sim.EventID

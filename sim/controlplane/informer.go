@@ -15,43 +15,43 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models client-go's reflector and shared informer (tools/cache/reflector.go, shared_informer.go, v0.36): list from the
-// watch cache, streamed from v1.35, watch with bookmarks, resume, relist, back-off. Leaves out: pages, resync,
-// per-handler buffers and their delay.
+// Models client-go's reflector and shared informer (tools/cache/reflector.go, shared_informer.go, v0.36): listing from
+// the watch cache, streaming lists since v1.35, watches with bookmarks, resuming, relisting and backoff. Leaves out:
+// pagination, resync, per-handler buffers and the delay they add.
 
 const (
-	// 5 min, doubled at random: the time-out that a watch asks for (client-go tools/cache/reflector.go
-	// minWatchTimeout).
+	// A watch requests a random timeout between 5 and 10 minutes (client-go tools/cache/reflector.go minWatchTimeout).
 	watchTimeoutMin = 5 * time.Minute
 	watchTimeoutMax = 10 * time.Minute
-	// A watch that ends sooner and empty counts as failed (client-go tools/cache/reflector.go, VeryShortWatchError).
+	// veryShortWatch is the minimum duration of a watch without events; one that ends sooner counts as failed (client-go
+	// tools/cache/reflector.go, VeryShortWatchError).
 	veryShortWatch = time.Second
-	// How long to wait for what never ends by itself: a list has no time-out of its own in client-go.
+	// noDeadline disables the request timeout. In client-go, a list has no timeout of its own.
 	noDeadline time.Duration = 0
 )
 
-// InformerConfig says what an informer watches.
+// InformerConfig selects the objects that an informer watches.
 type InformerConfig struct {
 	Resource  *api.Resource
-	Namespace string          // "": all
-	Labels    labels.Selector // nil: everything
-	Fields    fields.Selector // nil: everything
+	Namespace string          // "" selects all namespaces
+	Labels    labels.Selector // nil matches all labels
+	Fields    fields.Selector // nil matches all fields
 }
 
-// Handler is told of changes, in the client's scope, with the write that made the change as current cause. The store
-// already has the new state. Any of the three may be nil.
+// Handler holds the callbacks of an informer. They run in the client's scope after the store has been updated, with the
+// write that made the change as the current cause. Any of them may be nil.
 type Handler[T api.Object] struct {
 	OnAdd    func(object T)
 	OnUpdate func(old, object T)
-	// OnDelete gets the last state that the informer knew. final is false when the deletion itself was missed and is
-	// inferred from a new list (client-go's DeletedFinalStateUnknown).
+	// OnDelete receives the last known state of a deleted object. final is false if the informer missed the deletion and
+	// inferred it from a relist (client-go's DeletedFinalStateUnknown).
 	OnDelete func(last T, final bool)
-	// OnUnchanged gets each object that a new list shows as the informer knew it.
+	// OnUnchanged receives each object that a relist returns unchanged.
 	OnUnchanged func(object T)
 }
 
-// Informer keeps a local copy of a resource by list and watch, and tells handlers of each change. Objects in it are
-// shared and must not be changed.
+// Informer maintains a local cache of a resource by listing and watching it, and notifies its handlers of each change.
+// Cached objects are shared and must not be modified.
 type Informer[T api.Object] struct {
 	*Store[T]
 	client   api.Client
@@ -62,20 +62,20 @@ type Informer[T api.Object] struct {
 	random   *sim.Stream
 	onSync   []func()
 
-	version     string // of the last event or list
-	unavailable bool   // the server said that version is too old or too new to list
+	version     string // resource version of the last event or list
+	unavailable bool   // the server rejected the resource version as too old or too new
 	synced      bool
 	started     bool
 	stopped     bool
-	streams     bool          // lists are streamed: WatchListClient, on by default from v1.35
-	timeout     time.Duration // of the watch that a streamed list has begun; 0: there is none
+	streams     bool          // use streaming lists (WatchListClient, on by default since v1.35)
+	timeout     time.Duration // timeout of the watch started by a streaming list, or 0 if there is none
 	cancel      api.Cancel
-	generation  int // of the current attempt; answers to older ones are ignored
+	generation  int // number of the current attempt; responses to earlier attempts are ignored
 	watchStart  sim.Time
 	watchEvents int
 }
 
-// NewInformer makes an informer; Start starts it.
+// NewInformer returns an informer that does nothing until Start is called.
 func NewInformer[T api.Object](client api.Client, config InformerConfig) *Informer[T] {
 	scope := client.Scope()
 	return &Informer[T]{
@@ -84,14 +84,14 @@ func NewInformer[T api.Object](client api.Client, config InformerConfig) *Inform
 	}
 }
 
-// streamsLists reports whether the release of a client asks for lists as the beginning of a watch (client-go
+// usesWatchList reports whether the client's release requests lists as the initial events of a watch (client-go
 // features/known_features.go, WatchListClient).
 func streamsLists(client api.Client) bool {
 	c, ok := client.(*restClient)
 	return ok && c.release != nil && c.release.Minor >= 35
 }
 
-// Handle adds a handler; if the informer has synced, it is told at once of all that is there.
+// Handle adds a handler and immediately calls its OnAdd for every object already in the cache.
 func (inf *Informer[T]) Handle(h Handler[T]) {
 	inf.handlers = append(inf.handlers, h)
 	if h.OnAdd == nil {
@@ -105,22 +105,21 @@ func (inf *Informer[T]) Handle(h Handler[T]) {
 	inf.kernel.Because(cause)
 }
 
-// HandleAny is Handle for a handler that does not care for the type, and has all three functions.
+// HandleAny is like Handle for a handler of untyped objects. OnAdd, OnUpdate and OnDelete must all be set.
 func (inf *Informer[T]) HandleAny(h Handler[api.Object]) {
 	inf.Handle(Handler[T]{OnAdd: func(object T) { h.OnAdd(object) },
 		OnUpdate: func(old, object T) { h.OnUpdate(old, object) },
 		OnDelete: func(last T, final bool) { h.OnDelete(last, final) }})
 }
 
-// EachAny calls fn with every object, for a caller that does not care for the type. fn neither waits nor changes the
-// store.
+// EachAny calls fn for every cached object, as an api.Object. fn must not block or modify the store.
 func (inf *Informer[T]) EachAny(fn func(api.Object)) {
 	for i := range inf.Len() {
 		fn(inf.At(i))
 	}
 }
 
-// GetAny is Get for a caller that does not care for the type.
+// GetAny is like Get but returns an api.Object.
 func (inf *Informer[T]) GetAny(key Key) (api.Object, bool) {
 	if object, ok := inf.Get(key); ok {
 		return object, true
@@ -128,7 +127,7 @@ func (inf *Informer[T]) GetAny(key Key) (api.Object, bool) {
 	return nil, false
 }
 
-// Start begins to list and watch; a second call does nothing.
+// Start starts listing and watching. Further calls do nothing.
 func (inf *Informer[T]) Start() {
 	if inf.started {
 		return
@@ -138,7 +137,7 @@ func (inf *Informer[T]) Start() {
 	inf.list()
 }
 
-// Stop ends it for good: handlers are told nothing more, not even that objects are gone.
+// Stop stops the informer permanently. Handlers receive no further notifications, not even deletions.
 func (inf *Informer[T]) Stop() {
 	inf.stopped = true
 	inf.generation++
@@ -147,13 +146,13 @@ func (inf *Informer[T]) Stop() {
 	}
 }
 
-// HasSynced reports whether the first list has arrived and handlers know it.
+// HasSynced reports whether the initial list has been received and delivered to the handlers.
 func (inf *Informer[T]) HasSynced() bool { return inf.synced }
 
-// ResourceVersion returns the version that the store is at, "" before the first list.
+// ResourceVersion returns the resource version of the cache, or "" before the initial list.
 func (inf *Informer[T]) ResourceVersion() string { return inf.version }
 
-// OnSync has fn called once when the informer has synced, at once if it has.
+// OnSync calls fn once when the informer has synced, or immediately if it already has.
 func (inf *Informer[T]) OnSync(fn func()) {
 	if inf.synced {
 		fn()
@@ -162,13 +161,13 @@ func (inf *Informer[T]) OnSync(fn func()) {
 	inf.onSync = append(inf.onSync, fn)
 }
 
-// Syncer is an informer of any type, as far as waiting for it goes.
+// Syncer is the part of an informer that is needed to wait for its cache to sync.
 type Syncer interface {
 	HasSynced() bool
 	OnSync(fn func())
 }
 
-// WaitForSync waits until all the informers have synced, however long that takes.
+// WaitForSync blocks until all the informers have synced. It has no timeout.
 func WaitForSync(p *sim.Proc, informers ...Syncer) {
 	missing := 0
 	all := sim.NewFuture[struct{}]()
@@ -185,17 +184,17 @@ func WaitForSync(p *sim.Proc, informers ...Syncer) {
 		})
 	}
 	if missing > 0 {
-		_, _ = all.Await(p, sim.Forever) // cannot fail: no deadline
+		_, _ = all.Await(p, sim.Forever) // Await cannot fail without a deadline
 	}
 }
 
-// because makes the write that an object came from the current cause.
+// setCause makes the write that produced object the current trace cause.
 func (inf *Informer[T]) because(object T) {
 	inf.kernel.Because(api.CauseOf(inf.kernel, object))
 }
 
-// list asks for all objects. The first time an ordinary list takes what the watch cache has; a streamed one wants the
-// newest state, for which the API server has to ask etcd: without a quorum it hangs.
+// list requests all objects. A regular initial list is served from the watch cache. A streaming list requires the
+// latest state, which the API server must get from etcd, so it hangs if etcd has no quorum.
 func (inf *Informer[T]) list() {
 	if inf.stopped {
 		return
@@ -248,7 +247,7 @@ func (inf *Informer[T]) listed(answer *api.Response, err error) {
 	inf.watch()
 }
 
-// replace makes the store equal to a list and tells handlers the difference.
+// replace sets the store's contents to items and notifies the handlers of the differences.
 func (inf *Informer[T]) replace(items []api.Object) {
 	relist := inf.kernel.Cause()
 	listed := make(map[Key]struct{}, len(items))
@@ -346,7 +345,7 @@ func (inf *Informer[T]) event(event api.WatchEvent) {
 	}
 }
 
-// ended is called when a watch's stream has ended or could not be opened.
+// handleWatchEnd is called when a watch has ended or could not be opened.
 func (inf *Informer[T]) ended(err error) {
 	if err != nil && !endOfStream(err) {
 		inf.failed(err)
@@ -359,8 +358,8 @@ func (inf *Informer[T]) ended(err error) {
 	inf.watch()
 }
 
-// failed decides what follows an error of a watch: a refused one is opened again where it was, after the back-off; any
-// other is followed by a list.
+// handleWatchError retries after a backoff. A refused watch resumes from the same resource version; any other error
+// causes a relist.
 func (inf *Informer[T]) failed(err error) {
 	inf.generation++
 	if refused(err) {
@@ -370,15 +369,15 @@ func (inf *Informer[T]) failed(err error) {
 	inf.relistLater()
 }
 
-// complain logs a list that failed. Of a streamed one that was refused nothing is said without --v=2 (reflector.go
-// watchList).
+// logListError logs a failed list. A refused streaming list is not logged, because upstream logs it only with --v=2
+// (reflector.go watchList).
 func (inf *Informer[T]) complain(err error) {
 	c, ok := inf.client.(*restClient)
 	if !ok || inf.streams && refused(err) {
 		return
 	}
 	kind := fmt.Sprintf("%T", *new(T))
-	if kind == "<nil>" { // of any type: upstream's looks only at metadata
+	if kind == "<nil>" { // an untyped informer, which upstream implements as a metadata informer
 		kind = "*v1.PartialObjectMetadata"
 	}
 	LogError(c.process, "Failed to watch", fmt.Errorf("failed to list %s: %w", kind, err), "type", kind)
@@ -425,8 +424,8 @@ func (inf *Informer[T]) deleted(last T, final bool) {
 	}
 }
 
-// endOfStream tells a stream that just ended, which is resumed at once, from one that failed: client-go closes a watch
-// on a reset, an end of file or a time-out, and passes on the rest (apimachinery pkg/watch/streamwatcher.go,
+// isEndOfStream reports whether err means that a watch ended normally and can be resumed immediately. client-go closes
+// a watch on a connection reset, EOF or timeout, and reports all other errors (apimachinery pkg/watch/streamwatcher.go,
 // client-go rest/request.go, v0.36).
 func endOfStream(err error) bool {
 	return slices.ContainsFunc([]error{hardware.ErrReset, hardware.ErrClosed, hardware.ErrTimedOut, hardware.ErrNoAnswer,
@@ -435,14 +434,13 @@ func endOfStream(err error) bool {
 
 func expired(err error) bool { return apierrors.IsResourceExpired(err) || apierrors.IsGone(err) }
 
-// tooLargeVersion recognises the answer of a server that is behind the version asked for.
+// isTooLargeVersionError reports whether err means that the server has not yet reached the requested resource version.
 func tooLargeVersion(err error) bool {
 	return apierrors.HasStatusCause(err, "ResourceVersionTooLarge")
 }
 
-// watchBackoff is the reflector's back-off: 0.8 s doubling to 30 s, each times 1 to 2, from the start again when two
-// minutes have passed since the last time it started (client-go tools/cache/reflector.go, apimachinery wait.Backoff,
-// v0.36).
+// watchBackoff is the reflector's backoff. It starts at 0.8s and doubles up to 30s, with a jitter factor of 1 to 2. It
+// is reset two minutes after the previous reset (client-go tools/cache/reflector.go, apimachinery wait.Backoff, v0.36).
 type watchBackoff struct {
 	since    sim.Time
 	duration time.Duration

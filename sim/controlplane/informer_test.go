@@ -18,7 +18,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// bench is a kernel with a fake API server and a client.
+// fixture is a test setup with a kernel, a fake API server and a client.
 type bench struct {
 	t      *testing.T
 	kernel *sim.Kernel
@@ -40,7 +40,7 @@ func newPod(name, node string) *corev1.Pod {
 		Spec: corev1.PodSpec{NodeName: node}}
 }
 
-// podInformer notes what its handler is told.
+// podInformer starts a pod informer and returns it with a log of its handler calls.
 func podInformer(b *bench, config InformerConfig) (*Informer[*corev1.Pod], *[]string) {
 	config.Resource = api.Pods
 	var told []string
@@ -82,8 +82,8 @@ func TestInformerSeesAnObjectLeaveItsSelectorAsDeletion(t *testing.T) {
 	assert.Equal(t, []string{"add a", "delete a true"}, *told)
 }
 
-// A watch that can not be resumed is followed by a list; what vanished meanwhile is told as a deletion whose last state
-// is unknown. Without it controllers would keep pods that are gone.
+// If a watch cannot be resumed, the informer relists and reports missing objects as deleted with an unknown final
+// state. Otherwise controllers would keep pods that no longer exist.
 func TestRelistInfersDeletionsThatWereMissed(t *testing.T) {
 	b := newBench(t)
 	b.server.Put(newPod("a", ""))
@@ -99,7 +99,7 @@ func TestRelistInfersDeletionsThatWereMissed(t *testing.T) {
 	assert.Equal(t, 2, inf.Len())
 }
 
-// A reset ends the stream: the watch is opened again at once where it was, and nothing is lost.
+// After a connection reset, the watch resumes immediately from the same resource version and no event is lost.
 func TestWatchResumesAtOnceAfterAReset(t *testing.T) {
 	b := newBench(t)
 	_, told := podInformer(b, InformerConfig{})

@@ -7,23 +7,22 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the errors that components log (klog v2, structured). Leaves out: the head of a line, which names the source
-// file.
+// Models the error logs of components (klog v2, structured). Leaves out: the line header, which names the source file.
 
-// complaint is a line about an error.
+// errorLogEntry is a structured log line that reports an error.
 type complaint struct {
 	message string
 	err     error
 	more    []string
 }
 
-// LogError has a program log what it could not do, and why; more is names and values in turn. It is worded when
-// somebody reads it.
+// LogError writes message and err to the log of process p, followed by alternating keys and values. The line is
+// formatted only when the log is read.
 func LogError(p *hardware.Process, message string, err error, more ...string) {
 	p.Log(&complaint{message, err, more})
 }
 
-// String words the line.
+// String formats the log line.
 func (c *complaint) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%q err=%q", c.message, c.err.Error())

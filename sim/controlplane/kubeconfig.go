@@ -12,8 +12,8 @@ import (
 )
 
 // Models the part of client-go's clientcmd that chooses the server, the user and the trusted authority
-// (tools/clientcmd, v0.36). Leaves out: tokens, several clusters in one file. A file that names no authority trusts
-// that of the cluster as it was first made.
+// (tools/clientcmd, v0.36). Leaves out: tokens, multiple clusters in one file. A file without a CA certificate trusts
+// the cluster's original CA.
 
 type kubeconfig struct {
 	CurrentContext string         `json:"current-context"`
@@ -47,20 +47,20 @@ type namedUser struct {
 	} `json:"user"`
 }
 
-// Kubeconfig returns a kubeconfig file as kubeadm writes it, for a user of that name at that server
-// (https://lb-1:6443).
+// Kubeconfig returns a kubeconfig file in kubeadm's format for the given server URL (e.g. https://lb-1:6443) and user
+// name.
 func Kubeconfig(server, user string) []byte {
 	return []byte(fmt.Sprintf(kubeconfigText, server, user))
 }
 
-// Identity is what a kubeconfig file holds of a public-key infrastructure.
+// Identity holds the PKI data of a kubeconfig file.
 type Identity struct {
-	Authority   string               // the common name of who signs the server's certificate
-	Certificate hardware.Certificate // the user's own
+	Authority   string               // common name of the CA that signs the server certificate
+	Certificate hardware.Certificate // the client certificate
 }
 
-// KubeconfigWith is Kubeconfig with certificates in it. ReadKubeconfig needs no parser for it: hundreds of machines
-// have such a file, each with a user of its own.
+// KubeconfigWith is like Kubeconfig but embeds certificates. The result also carries the parsed config, so that
+// ReadKubeconfig does not have to parse a different file for each of hundreds of machines.
 func KubeconfigWith(server, user string, id Identity) *hardware.Rendered {
 	config := ClientConfig{Server: server, Authority: id.Authority, Expires: endOf(id.Certificate)}
 	config.User, config.Groups = id.Certificate.Owner()
@@ -75,14 +75,15 @@ func KubeconfigWith(server, user string, id Identity) *hardware.Rendered {
 	}}
 }
 
-// ClusterInfo returns a kubeconfig file that says where a cluster is and who signs for it, and no more.
+// ClusterInfo returns a kubeconfig file that contains only the cluster's server URL and CA certificate.
 func ClusterInfo(server string, authority hardware.Certificate) []byte {
 	return fmt.Appendf(nil, "apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: %s\n    server: "+
 		"%s\n  name: \"\"\ncontexts: null\ncurrent-context: \"\"\nkind: Config\nusers: null\n",
 		base64.StdEncoding.EncodeToString(authority.PEM()), server)
 }
 
-// ReadClusterInfo returns the authority of the cluster that such a file is about; FirstAuthority if it names none.
+// ReadClusterInfo returns the CA certificate in a cluster-info kubeconfig, or a certificate for FirstAuthority if it
+// has none.
 func ReadClusterInfo(text []byte) hardware.Certificate {
 	var config kubeconfig
 	if yaml.Unmarshal(text, &config) == nil && len(config.Clusters) > 0 {
@@ -93,7 +94,7 @@ func ReadClusterInfo(text []byte) hardware.Certificate {
 	return hardware.Certificate{Subject: FirstAuthority, Issuer: FirstAuthority}
 }
 
-// ClientCertificate returns the certificate of the first user in a kubeconfig file. Errors: there is none.
+// ClientCertificate returns the certificate of the first user in a kubeconfig file, or an error if there is none.
 func ClientCertificate(text []byte) (hardware.Certificate, error) {
 	var config kubeconfig
 	if err := yaml.Unmarshal(text, &config); err != nil {
@@ -105,7 +106,7 @@ func ClientCertificate(text []byte) (hardware.Certificate, error) {
 	return hardware.ParseCertificate(config.Users[0].User.Certificate)
 }
 
-// kubeconfigText is a kubeconfig as sigs.k8s.io/yaml writes it: keys sorted.
+// kubeconfigText is the format string of a kubeconfig file. Its keys are sorted, as sigs.k8s.io/yaml writes them.
 const kubeconfigText = `apiVersion: v1
 clusters:
 - cluster:
@@ -123,14 +124,14 @@ users:
   user: {}
 `
 
-// ErrNoConfiguration is clientcmd's ErrEmptyConfig: neither a server nor a kubeconfig with anything in it.
+// ErrNoConfiguration is clientcmd's ErrEmptyConfig: no server was specified and the kubeconfig is missing or empty.
 var ErrNoConfiguration = errors.New("invalid configuration: no configuration has been provided, " +
 	"try setting KUBERNETES_MASTER environment variable")
 
-// ReadKubeconfig reads a kubeconfig file of the process's machine: the server and the user of its current context.
-// Errors: no such file, no YAML, no such context.
+// ReadKubeconfig reads a kubeconfig file on p's machine and returns the server and user of its current context. It
+// returns an error if the file is missing, is not valid YAML or lacks that context.
 func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
-	content, _ := p.Machine().Disk().Read(p.HostPath(path)) // the error comes again below
+	content, _ := p.Machine().Disk().Read(p.HostPath(path)) // ReadFile below reports any error
 	if made, ok := content.(*hardware.Rendered); ok {
 		if config, ok := made.Of.(ClientConfig); ok {
 			return config, nil
@@ -144,7 +145,7 @@ func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 	if err := yaml.Unmarshal(text, &config); err != nil {
 		return ClientConfig{}, fmt.Errorf("error loading config file %q: %w", path, err)
 	}
-	if config.CurrentContext == "" && len(config.Clusters) == 0 { // as a volume of type FileOrCreate makes it
+	if config.CurrentContext == "" && len(config.Clusters) == 0 { // an empty file, as created by a FileOrCreate volume
 		return ClientConfig{}, ErrNoConfiguration
 	}
 	for _, context := range config.Contexts {
@@ -164,29 +165,30 @@ func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 		config.CurrentContext)
 }
 
-// identify adds what the file says of the user: a token, or a certificate and its end.
+// addCredentials copies the user's token, or the identity and expiry of the user's certificate, into found.
 func (k *kubeconfig) identify(found *ClientConfig) {
 	for _, u := range k.Users {
 		if u.Name != found.User {
 			continue
 		}
 		found.Expires = CertificateEnd(u.User.Certificate)
-		if own, err := hardware.ParseCertificate(u.User.Certificate); err == nil { // it counts before a token
+		if own, err := hardware.ParseCertificate(u.User.Certificate); err == nil { // a certificate takes precedence over a token
 			found.User, found.Groups = own.Owner()
 		} else if len(u.User.Certificate) == 0 {
 			found.Token = u.User.Token
 		}
 		found.TokenFile = u.User.TokenFile
 		if found.TokenFile != "" {
-			found.Authority, found.Expires = "", 0 // beside its token a pod has the certificate of its cluster's authority
+			found.Authority, found.Expires = "", 0 // a pod gets the cluster's CA certificate along with its token
 		}
 		return
 	}
 }
 
-// CertificateEnd is when a user's certificate expires, in Unix seconds; 0 if it never does, or if there is none.
+// CertificateExpiry returns the expiry of a PEM-encoded certificate in Unix seconds, or 0 if it never expires or cannot
+// be parsed.
 func CertificateEnd(pem []byte) int64 {
-	own, _ := hardware.ParseCertificate(pem) // without a certificate there is no date
+	own, _ := hardware.ParseCertificate(pem) // a missing certificate yields the zero time
 	return endOf(own)
 }
 
@@ -197,14 +199,15 @@ func endOf(c hardware.Certificate) int64 {
 	return c.NotAfter.Unix()
 }
 
-// FirstAuthority is who signs for a cluster as it was first made.
+// FirstAuthority is the common name of the CA that a cluster is created with.
 const FirstAuthority = "kubernetes"
 
-// AnyAuthority, as the authority of a client, is that of the server that it asks, whichever that is: the client gets
-// new credentials whenever the cluster does.
+// AnyAuthority makes a client trust the CA of whichever server it connects to. It represents a client that gets new
+// credentials whenever the cluster does.
 const AnyAuthority = "*"
 
-// AuthorityOf returns whom a kubeconfig's certificate-authority-data trusts.
+// AuthorityOf returns the name of the CA in a kubeconfig's certificate-authority-data, or FirstAuthority if the data
+// cannot be parsed.
 func AuthorityOf(pem []byte) string {
 	if authority, err := hardware.ParseCertificate(pem); err == nil {
 		return authority.Subject

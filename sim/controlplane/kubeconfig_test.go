@@ -11,7 +11,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// A file as kubeadm has written it needs no parser, and says the same as its text.
+// ReadKubeconfig returns the same config from a preparsed kubeconfig as from its text.
 func TestKubeconfigHoldsCertificates(t *testing.T) {
 	const server = "https://cp-1:6443"
 	k := sim.New(1)

@@ -17,7 +17,7 @@ import (
 
 // Models client-go's resource locks (tools/leaderelection/resourcelock, v0.17 to v0.36).
 
-// LeaderElectionRecord is what a lock says, whatever object it lies in.
+// LeaderElectionRecord is the content of a leader election lock, independent of the kind of object that stores it.
 type LeaderElectionRecord struct {
 	HolderIdentity string
 	LeaseDuration  time.Duration
@@ -26,15 +26,16 @@ type LeaderElectionRecord struct {
 	Transitions    int
 }
 
-// lockState is what a lock was found to say.
+// lockState is the result of reading a lock.
 type lockState struct {
 	record  LeaderElectionRecord
-	second  LeaderElectionRecord // of a multi-lock's other object
-	written sim.EventID          // the write that made the record
+	second  LeaderElectionRecord // the record in a multiLock's secondary object
+	written sim.EventID          // trace event of the write that produced the record
 	found   bool
 }
 
-// same compares as client-go does: the records as JSON, which has whole seconds.
+// equal compares two lock states as client-go does. client-go compares the records as JSON, where times have a
+// precision of one second.
 func (s *lockState) same(other *lockState) bool {
 	return s.found == other.found && s.record.inSeconds() == other.record.inSeconds() &&
 		s.second.inSeconds() == other.second.inSeconds()
@@ -45,13 +46,14 @@ func (r LeaderElectionRecord) inSeconds() LeaderElectionRecord {
 	return r
 }
 
-// requestLimit says how long requests may take: each of them, and all until a moment (never: no such moment).
+// requestLimit bounds a series of requests with a per-request timeout and an overall deadline. A deadline of never
+// means there is none.
 type requestLimit struct {
 	each time.Duration
 	end  sim.Time
 }
 
-// from returns what a request may take that is sent now; false: nothing.
+// timeoutAt returns the timeout for a request sent at now, or false if the deadline has passed.
 func (l requestLimit) from(now sim.Time) (time.Duration, bool) {
 	if l.end == never {
 		return l.each, true
@@ -63,11 +65,12 @@ func (l requestLimit) from(now sim.Time) (time.Duration, bool) {
 	return left, left > 0
 }
 
-// resourceLock is an object that holds a LeaderElectionRecord, or two.
+// resourceLock stores a LeaderElectionRecord in one or two API objects.
 type resourceLock interface {
 	get(p *sim.Proc, limit requestLimit) (lockState, error)
 	create(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error
-	// update writes over what get, create or update returned last; a conflict if it has changed since.
+	// update overwrites the object last returned by get, create or update. It returns a conflict error if the object has
+	// changed since.
 	update(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error
 	lastWrite() sim.EventID
 	objects() []*objectLock
@@ -76,10 +79,11 @@ type resourceLock interface {
 // unknownLeader is the holder that a multi-lock reports when its two objects disagree (resourcelock/multilock.go).
 const unknownLeader = "leaderelection.k8s.io/unknown"
 
-// LeaderAnnotation is where Endpoints and ConfigMaps keep the record (resourcelock/interface.go).
+// LeaderAnnotation is the annotation in which Endpoints and ConfigMap locks store the LeaderElectionRecord
+// (resourcelock/interface.go).
 const LeaderAnnotation = "control-plane.alpha.kubernetes.io/leader"
 
-// CheckLock says why a release does not take a kind of lock, in client-go's words.
+// CheckLock returns client-go's error if the release does not support the configured lock type.
 func (c *LeaderElectionConfig) CheckLock() error {
 	annotated := c.ResourceLock == "endpoints" || c.ResourceLock == "configmaps"
 	multi := c.ResourceLock == "endpointsleases" || c.ResourceLock == "configmapsleases"
@@ -115,7 +119,7 @@ func newResourceLock(client api.Client, config *LeaderElectionConfig, identity s
 	return leases, config.CheckLock()
 }
 
-// objectLock keeps the record in one object.
+// objectLock is a resourceLock that stores the record in a single object.
 type objectLock struct {
 	client api.Client
 	key    api.Key
@@ -127,7 +131,7 @@ type objectLock struct {
 
 func (l *objectLock) objects() []*objectLock { return []*objectLock{l} }
 
-// object returns the last known, else an empty one with its name.
+// object returns the last known lock object, or an empty object with the lock's name.
 func (l *objectLock) object() api.Object {
 	if l.last != nil {
 		return l.last
@@ -218,7 +222,7 @@ func leaseRecord(object api.Object) LeaderElectionRecord {
 	return record
 }
 
-// LockHolder returns the holder that a lock's object names, "" nobody.
+// LockHolder returns the holder identity recorded in a lock object, or "" if there is none.
 func LockHolder(object api.Object) string {
 	if _, ok := object.(*coordinationv1.Lease); ok {
 		return leaseRecord(object).HolderIdentity
@@ -239,7 +243,7 @@ func writeLease(object api.Object, record LeaderElectionRecord) {
 	lease.Spec.RenewTime = &metav1.MicroTime{Time: record.RenewTime}
 }
 
-// annotation is the record's form in an annotation (resourcelock.LeaderElectionRecord).
+// recordAnnotation is the JSON form of a LeaderElectionRecord in an annotation (resourcelock.LeaderElectionRecord).
 type annotation struct {
 	HolderIdentity       string      `json:"holderIdentity"`
 	LeaseDurationSeconds int         `json:"leaseDurationSeconds"`
@@ -265,7 +269,7 @@ func writeAnnotation(object api.Object, record LeaderElectionRecord) {
 		RenewTime: metav1.NewTime(record.RenewTime), LeaderTransitions: record.Transitions})
 	sim.Assert(err == nil, "a lock record cannot be written: %v", err)
 	annotations := map[string]string{LeaderAnnotation: string(text)}
-	for key, value := range object.GetAnnotations() { // any order: fills a map
+	for key, value := range object.GetAnnotations() { // any order: entries are copied into another map
 		if key != LeaderAnnotation {
 			annotations[key] = value
 		}
@@ -276,10 +280,11 @@ func writeAnnotation(object api.Object, record LeaderElectionRecord) {
 	}
 }
 
-// multiLock writes the record to two objects, so that components of two releases can compete (v1.17 to v1.26).
+// multiLock writes the record to two objects, so that components of releases with different lock types can compete
+// (v1.17 to v1.26).
 type multiLock struct {
 	primary, secondary *objectLock
-	identity           string // of who competes
+	identity           string // identity of this candidate
 }
 
 func (l *multiLock) objects() []*objectLock { return []*objectLock{l.primary, l.secondary} }
@@ -292,7 +297,7 @@ func (l *multiLock) get(p *sim.Proc, limit requestLimit) (lockState, error) {
 	}
 	secondary, err := l.secondary.get(p, limit)
 	if apierrors.IsNotFound(err) && state.record.HolderIdentity != l.identity {
-		return state, nil // held by a client of an older release
+		return state, nil // the lock is held by a client of an older release
 	}
 	if err != nil {
 		return state, err

@@ -15,14 +15,15 @@ import (
 	"ksim/sim/hardware"
 )
 
-// as sets what candidates that join from now on are: of a release, with its default lock.
+// useRelease makes candidates started from now on use the given minor release and its default lock type.
 func (c *contest) as(minor int) {
 	name, release := c.config.Name, c.release
 	c.config = DefaultLeaderElection(name, api.ReleaseOf(minor))
 	c.release = release
 }
 
-// lockObjects returns who holds the lock according to the annotation of Endpoints, and to the Lease; "-": none there.
+// lockHolders returns the lock holder recorded in the Endpoints annotation and in the Lease. "-" means that the object
+// does not exist.
 func (c *contest) lockObjects() (endpoints, lease string) {
 	endpoints, lease = "-", "-"
 	if e, ok := c.server.Get(api.Endpoints, "kube-system", "kube-controller-manager").(*corev1.Endpoints); ok {
@@ -34,7 +35,7 @@ func (c *contest) lockObjects() (endpoints, lease string) {
 	return endpoints, lease
 }
 
-// leaders returns the candidates whose work runs.
+// leaders returns the machines whose candidate is acting as leader.
 func (c *contest) leaders() (names []string) {
 	for _, m := range c.dc.Machines() {
 		for _, p := range m.Processes() {
@@ -77,8 +78,9 @@ func TestLockObjectsOfReleases(t *testing.T) {
 	}
 }
 
-// In an upgrade candidates of two releases share a lock: endpoints and endpointsleases meet in Endpoints,
-// endpointsleases and leases in the Lease. A candidate with both objects honours whoever renews either.
+// During an upgrade, candidates of two releases share a lock object: endpoints and endpointsleases share the Endpoints,
+// and endpointsleases and leases share the Lease. A candidate that uses both objects respects a holder that renews
+// either.
 func TestCandidatesOfNeighbouringReleasesNeverLeadTogether(t *testing.T) {
 	for _, tc := range []struct{ first, second int }{{16, 17}, {17, 16}, {19, 20}, {20, 19}} {
 		c := newContest(t, 3)
@@ -101,7 +103,8 @@ func TestCandidatesOfNeighbouringReleasesNeverLeadTogether(t *testing.T) {
 	}
 }
 
-// A release with leases alone never looks at the Endpoints that one with endpoints alone writes: two lead.
+// A release that uses only a Lease never reads the Endpoints lock of an older release, so both candidates become
+// leader.
 func TestLeapFromEndpointsToLeasesHasTwoLeaders(t *testing.T) {
 	c := newContest(t, 4)
 	c.as(16)
@@ -140,7 +143,7 @@ func TestLocksThatAReleaseRefuses(t *testing.T) {
 	}
 }
 
-// A record that says how long it is good for counts from v1.27 on; before, a candidate's own flag does.
+// Since v1.27, candidates use the lease duration in the record. Before that, they use their own flag.
 func TestWhoseLeaseDurationCounts(t *testing.T) {
 	for _, tc := range []struct {
 		minor     int
@@ -162,9 +165,9 @@ func TestWhoseLeaseDurationCounts(t *testing.T) {
 	}
 }
 
-// Up to v1.13 an empty holder means nothing: the whole lease is waited for.
+// Up to v1.13, an empty holder identity does not free the lock, so candidates wait for the full lease duration.
 func TestAnEmptyHolderIsFreeFromV114On(t *testing.T) {
-	for minor, free := range map[int]bool{13: false, 14: true} { // any order: two runs
+	for minor, free := range map[int]bool{13: false, 14: true} { // any order: the two runs are independent
 		c := newContest(t, 6)
 		c.as(minor)
 		first := c.join("cp-1")
@@ -181,12 +184,12 @@ func TestAnEmptyHolderIsFreeFromV114On(t *testing.T) {
 	}
 }
 
-// A write that was under way when SIGTERM came makes the version stale that is released: v1.33 fails, v1.34 reads
-// first, v1.37 also tries again.
+// A write in flight at SIGTERM makes the leader's copy of the lock stale. v1.33 fails to release the lock, v1.34 reads
+// it first, and v1.37 also retries on conflict.
 func TestReleaseAfterAWriteUnderWay(t *testing.T) {
 	for _, tc := range []struct {
 		minor    int
-		stale    bool // before the release; else: between its read and its write
+		stale    bool // write the lock before the release starts, rather than between its read and its write
 		released bool
 	}{{33, true, false}, {34, true, true}, {36, false, false}, {37, false, true}} {
 		c := newContest(t, 7)
@@ -218,11 +221,11 @@ func TestReleaseAfterAWriteUnderWay(t *testing.T) {
 	}
 }
 
-// One request that hangs ends a leader's term at its deadline, however it may be limited; only v1.11 waits for the
-// answer.
+// A leader whose request hangs stops leading at its renew deadline, whatever the request timeout. Only v1.11 waits for
+// the response.
 func TestALeaderThatHangsLeavesAtItsDeadline(t *testing.T) {
 	for minor, limit := range map[int]time.Duration{11: time.Minute, 12: 12100 * time.Millisecond,
-		21: 12100 * time.Millisecond, 36: 12100 * time.Millisecond} { // any order: independent runs
+		21: 12100 * time.Millisecond, 36: 12100 * time.Millisecond} { // any order: the runs are independent
 		c := newContest(t, 8)
 		c.as(minor)
 		p := c.join("cp-1")
@@ -236,9 +239,10 @@ func TestALeaderThatHangsLeavesAtItsDeadline(t *testing.T) {
 	}
 }
 
-// The 10 s begin with the first renewal that fails, up to 2 s after the last that did not; in v1.11 with that one.
+// The 10s renew deadline starts at the first failed renewal, up to 2s after the last successful one. In v1.11 it starts
+// at the last successful one.
 func TestALeaderThatIsRefusedLeavesAfterTenSeconds(t *testing.T) {
-	for minor, early := range map[int]time.Duration{11: 2 * time.Second, 12: 0, 36: 0} { // any order: independent runs
+	for minor, early := range map[int]time.Duration{11: 2 * time.Second, 12: 0, 36: 0} { // any order: the runs are independent
 		c := newContest(t, 9)
 		c.as(minor)
 		p := c.join("cp-1")

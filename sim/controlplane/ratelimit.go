@@ -14,27 +14,27 @@ import (
 )
 
 // Models client-go's client-side rate limit (util/flowcontrol/throttle.go, golang.org/x/time/rate; rest/request.go
-// tryThrottle, v0.36): requests wait for a token in the order in which they are made, before their time-out begins, and
-// again when they are sent again; watches do not. Leaves out: when a request is abandoned, its turn is lost.
+// tryThrottle, v0.36): requests wait for a token in FIFO order before their timeout starts, and again before each
+// retry; watches are not limited. Leaves out: returning the token of an abandoned request.
 
-// RateLimit is --kube-api-qps and --kube-api-burst.
+// RateLimit holds the values of --kube-api-qps and --kube-api-burst.
 type RateLimit struct {
-	QPS   PerThousand // requests per 1000 s; 0: client-go's default; less: no limit
+	QPS   PerThousand // requests per 1000s; 0 selects client-go's default and a negative value disables the limit
 	Burst int
 }
 
-// What client-go takes for none (rest/config.go DefaultQPS and DefaultBurst).
+// client-go's defaults for an unset rate limit (rest/config.go DefaultQPS and DefaultBurst).
 const (
 	defaultQPS   = 5000
 	defaultBurst = 10
 )
 
-// Times returns a limit that is so many times as generous.
+// Scale returns the limit with its QPS and burst multiplied by the given factors.
 func (l RateLimit) Times(qps, burst int) RateLimit {
 	return RateLimit{QPS: l.QPS * PerThousand(qps), Burst: l.Burst * burst}
 }
 
-// Check returns client-go's error for a limit that lets nothing through (kubernetes/clientset.go
+// Check returns client-go's error if QPS is set but Burst is not positive (kubernetes/clientset.go
 // NewForConfigAndClient).
 func (l RateLimit) Check() error {
 	if l.QPS > 0 && l.Burst <= 0 {
@@ -44,13 +44,13 @@ func (l RateLimit) Check() error {
 	return nil
 }
 
-// limiter has the token buckets of a client: one for all its requests, or, where no rate is given, one for each version
-// of an API group, which has a REST client of its own (kubernetes/clientset.go NewForConfigAndClient, rest/config.go
-// RESTClientForConfigAndClient).
+// limiter holds a client's token buckets. If a rate is set, all requests share one bucket. Otherwise each API group
+// version has its own, because each has its own REST client (kubernetes/clientset.go NewForConfigAndClient,
+// rest/config.go RESTClientForConfigAndClient).
 type limiter struct {
 	scope  *sim.Scope
 	limit  RateLimit
-	shared *tokenBucket // nil: of groups
+	shared *tokenBucket // the bucket for all requests; nil if each API group has its own
 	groups map[schema.GroupVersion]*tokenBucket
 }
 
@@ -79,11 +79,11 @@ func (l *limiter) take(r *api.Request) time.Duration {
 	return bucket.take(l.scope.Now())
 }
 
-// tokenBucket lets a burst of requests go at once and spaces the others.
+// tokenBucket allows an initial burst of requests and then one request per interval.
 type tokenBucket struct {
 	every time.Duration
 	burst int
-	paid  sim.Time // when all that was taken will have been paid back
+	paid  sim.Time // time at which the bucket will be full again
 }
 
 func newTokenBucket(limit RateLimit) *tokenBucket {
@@ -95,8 +95,8 @@ func (b *tokenBucket) take(now sim.Time) time.Duration {
 	return max(b.paid.Sub(now)-time.Duration(b.burst)*b.every, 0)
 }
 
-// Throttled returns a client with a rate limit of its own. It shares client's connection, as client-go's transport
-// cache has it.
+// Throttled returns a client with its own rate limit. It shares the connection of client, as clients do through
+// client-go's transport cache.
 func Throttled(client api.Client, limit RateLimit) api.Client {
 	if limit.QPS < 0 {
 		return client
@@ -113,13 +113,13 @@ func Throttled(client api.Client, limit RateLimit) api.Client {
 	return &throttled{Client: client, limiter: limiter}
 }
 
-// throttled gives any other client a rate limit.
+// throttledClient adds a rate limit to a client that is not a restClient.
 type throttled struct {
 	api.Client
 	limiter *limiter
 }
 
-// Do sends a request when its turn has come, and waits for its answer.
+// Do waits for the rate limiter, sends the request and waits for the response.
 func (c *throttled) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	if wait := c.limiter.take(r); wait > 0 {
 		p.Sleep(wait)
@@ -127,7 +127,7 @@ func (c *throttled) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	return c.Client.Do(p, r)
 }
 
-// Start sends a request when its turn has come.
+// Start sends the request asynchronously as soon as the rate limiter allows.
 func (c *throttled) Start(r *api.Request, done func(*api.Response, error)) {
 	if wait := c.limiter.take(r); wait > 0 {
 		c.Scope().After(wait, throttling, func() { c.Client.Start(r, done) })
@@ -136,10 +136,10 @@ func (c *throttled) Start(r *api.Request, done func(*api.Response, error)) {
 	c.Client.Start(r, done)
 }
 
-// throttling is what client-go calls the wait.
+// throttling is client-go's term for waiting on the rate limiter.
 const throttling = "client-side throttling"
 
-// PerThousand is a decimal number with three digits: --kube-api-qps=50 is 50,000.
+// PerThousand is a fixed-point number with three decimal places. For example, --kube-api-qps=50 is stored as 50,000.
 type PerThousand int64
 
 func (v *PerThousand) String() string { return big.NewRat(int64(*v), 1000).FloatString(3) }

@@ -10,8 +10,8 @@ import (
 	"ksim/sim/api"
 )
 
-// With a rate all requests of a client share a token bucket; with --kube-api-qps=0 each API group has one, of
-// client-go's five a second and a burst of ten.
+// If a rate is set, all of a client's requests share one token bucket. With --kube-api-qps=0, each API group has its
+// own, with client-go's default of 5 QPS and a burst of 10.
 func TestWithoutARateEachAPIGroupHasATokenBucket(t *testing.T) {
 	k := sim.New(1)
 	defer k.Close()

@@ -16,54 +16,56 @@ import (
 	"ksim/sim/api"
 )
 
-// Models client-go's event recorder (tools/record, v0.36): asynchronous writing in order, counting of repeated
-// events, the limit per object, retries. Leaves out: combining similar events of one object under one message.
+// Models client-go's event recorder (tools/record, v0.36): asynchronous, ordered writes, counting of repeated Events,
+// the per-object rate limit, and retries. Leaves out: aggregating similar Events of one object under a single message.
 
 const (
-	// tools/record/event.go: maxTriesPerEvent and defaultSleepDuration.
+	// Retry limit and delay for writing an Event (tools/record/event.go maxTriesPerEvent and defaultSleepDuration).
 	eventTries      = 12
 	eventRetryAfter = 10 * time.Second
-	// tools/record/event.go: maxQueuedEvents.
+	// maxQueuedEvents is the capacity of a recorder's queue (tools/record/event.go).
 	eventQueue = 1000
-	// tools/record/events_cache.go: maxLruCacheEntries, defaultSpamBurst and defaultSpamQPS (1 in 5 min).
+	// Cache size and spam filter settings (tools/record/events_cache.go maxLruCacheEntries, defaultSpamBurst and
+	// defaultSpamQPS, which is one Event per 5 minutes).
 	eventCache     = 4096
 	eventSpamBurst = 25
 	eventSpamEvery = 300 * time.Second
 )
 
-// Event is what a component has to say about an object: once for users of the API, once for readers of the trace.
+// Event is a component's report about an object. It is recorded both as a Kubernetes Event and as a trace event.
 type Event struct {
 	Resource *api.Resource
 	Object   api.Object
-	// Container is the one of a pod that it is about; "": all of it.
+	// Container names the container that the Event is about, or is "" if it is about the whole object.
 	Container string
-	Type      string // corev1.EventTypeNormal when ""
+	Type      string // defaults to corev1.EventTypeNormal
 	Reason    string
 	Message   string
-	// Trace is the trace event that goes with it; where it is empty, Reason, Object and Message are filled in.
+	// Trace is the corresponding trace event. Its Reason, Object and Message are filled in if they are empty.
 	Trace sim.Event
 }
 
-// Recorder writes Event objects and trace events. It never waits, and gives up when the API is away for long.
+// Recorder writes Kubernetes Events and trace events. It never blocks, and it drops Events if the API server stays
+// unavailable.
 type Recorder struct {
 	client    api.Client
 	component string
 	host      string
 	random    *sim.Stream
-	first     *pendingEvent // of the queue
+	first     *pendingEvent // head of the queue of unsent Events
 	last      *pendingEvent
 	queued    int
-	known     map[uint64]knownEvent // by hash of the key
-	order     []uint64              // the hashes, oldest first
-	spam      map[uint64]sim.Time   // by hash of the object
+	known     map[uint64]knownEvent // Events seen before, by eventKey hash
+	order     []uint64              // the keys of known, oldest first
+	spam      map[uint64]sim.Time   // time at which each object's token bucket is full again, by object hash
 	now       func() time.Time
-	stamped   int64 // the clock at the last event
-	after     int64 // how many were made at that same moment before it
-	apart     int64 // from other components' events of the same moment
+	stamped   int64 // clock reading at the last Event, in nanoseconds
+	after     int64 // number of earlier Events with that same clock reading
+	apart     int64 // offset that separates this component's timestamps from those of other components
 	spares    *eventSpares
 }
 
-// eventSpares is the memory of events that were written. It serves all recorders of a simulation.
+// eventPool recycles the memory of Events that have been written. All recorders of a simulation share it.
 type eventSpares struct {
 	writes  sim.Spares[eventWrite]
 	pending sim.Spares[pendingEvent]
@@ -71,21 +73,21 @@ type eventSpares struct {
 
 type eventSparesKey struct{}
 
-// eventWrite is a request to create an Event in one piece of memory.
+// eventWrite holds an Event and the request that creates it in a single allocation.
 type eventWrite struct {
 	object  corev1.Event
 	request api.Request
 }
 
-// eventKey is what makes two events one with a count. A cluster's recorders remember many thousands of them, so they
-// keep the hash alone: that two of the 4096 keys of a recorder have the same one of 64 bits happens once in 10^12 runs,
-// and then one event is counted as another.
+// eventKey identifies Events that are counted as repeats of each other. Recorders cache thousands of keys, so they
+// store only a 64-bit hash. Two of a recorder's 4096 keys collide about once in 10^12 runs, in which case one Event is
+// counted as another.
 type eventKey struct {
 	resource        *api.Resource
 	uid             types.UID
 	namespace, name string
 	container       string
-	eventType       string // corev1.EventTypeNormal, EventTypeWarning
+	eventType       string // corev1.EventTypeNormal or corev1.EventTypeWarning
 	reason, message string
 }
 
@@ -94,7 +96,7 @@ func (k *eventKey) hash() uint64 {
 		k.message)
 }
 
-// spamHash stands for the object that a key is about.
+// spamHash returns a hash of the involved object, for use by the spam filter.
 func (k *eventKey) spamHash() uint64 { return hashOf(k.resource.GVK.Kind, k.namespace, k.name) }
 
 func hashOf(texts ...string) (h uint64) {
@@ -104,25 +106,25 @@ func hashOf(texts ...string) (h uint64) {
 	return h
 }
 
-// knownEvent is an event object that was written, or is about to be.
+// knownEvent describes an Event that has been written or is queued.
 type knownEvent struct {
-	nano  int64 // the clock when it came first: part of its name
+	nano  int64 // time of the first occurrence in Unix nanoseconds; part of the Event's name
 	count int32
 }
 
-// pendingEvent is an event object that is to be written. It is made when it is sent.
+// pendingEvent is a queued Event. The API object is built only when it is sent.
 type pendingEvent struct {
 	eventKey
 	knownEvent
-	version string // of the object that it is about
+	version string // resource version of the involved object
 	stamp   metav1.Time
-	patch   bool // count it up instead of creating it
+	patch   bool // patch the count of the existing Event instead of creating one
 	tries   int
 	cause   sim.EventID
 	next    *pendingEvent
 }
 
-// NewRecorder makes a recorder that reports as that component.
+// NewRecorder returns a recorder whose Events name component as their source.
 func NewRecorder(client api.Client, component string) *Recorder {
 	scope := client.Scope()
 	spares := scope.Kernel().Memo(eventSparesKey{}, func() any { return new(eventSpares) })
@@ -132,13 +134,14 @@ func NewRecorder(client api.Client, component string) *Recorder {
 		now: func() time.Time { return scope.Kernel().Wall(scope.Now()) }}
 }
 
-// On sets the host that events name as their source and the clock that they are stamped by. It returns the recorder.
+// WithHost sets the source host of the recorder's Events and the clock for their timestamps. It returns r.
 func (r *Recorder) On(host string, now func() time.Time) *Recorder {
 	r.host, r.now = host, now
 	return r
 }
 
-// Record emits the trace event, queues the event object, and returns the trace event's ID. The current cause stays.
+// Record emits the trace event, queues the Kubernetes Event and returns the trace event's ID. It does not change the
+// current cause.
 func (r *Recorder) Record(e Event) sim.EventID {
 	trace := e.Trace
 	if trace.Reason == "" {
@@ -155,7 +158,8 @@ func (r *Recorder) Record(e Event) sim.EventID {
 	return id
 }
 
-// Write queues the event object alone, caused by a trace event. The current cause stays.
+// Write queues only the Kubernetes Event, with the given trace event as its cause. It does not change the current
+// cause.
 func (r *Recorder) Write(e Event, cause sim.EventID) {
 	kernel := r.client.Scope().Kernel()
 	before := kernel.Cause()
@@ -163,7 +167,8 @@ func (r *Recorder) Write(e Event, cause sim.EventID) {
 	kernel.Because(before)
 }
 
-// fieldPath names the container that an event is about as references do (pkg/api/v1/ref, pkg/kubelet/container/ref.go).
+// fieldPath returns the ObjectReference field path of the container that e is about (pkg/api/v1/ref,
+// pkg/kubelet/container/ref.go).
 func fieldPath(e *Event) string {
 	if e.Container == "" {
 		return ""
@@ -201,7 +206,8 @@ func (r *Recorder) enqueue(e *Event, cause sim.EventID) {
 	r.send()
 }
 
-// stamp returns the time that goes into an event's name. No two events of a real cluster come at the same nanosecond.
+// uniqueNano returns the timestamp to use in an Event's name. It adds an offset to nano, because no two Events in a
+// real cluster occur in the same nanosecond.
 func (r *Recorder) stamp(nano int64) int64 {
 	if nano != r.stamped {
 		r.stamped, r.after = nano, 0
@@ -211,7 +217,7 @@ func (r *Recorder) stamp(nano int64) int64 {
 	return nano + r.after + r.apart
 }
 
-// remember counts an event and returns what is known of it.
+// remember counts an occurrence of the Event with the given hash and returns its updated cache entry.
 func (r *Recorder) remember(hash uint64, nano int64) knownEvent {
 	known, before := r.known[hash]
 	if !before {
@@ -227,7 +233,7 @@ func (r *Recorder) remember(hash uint64, nano int64) knownEvent {
 	return known
 }
 
-// name returns the name of the event object (tools/record makeEvent).
+// objectName returns the name of the Event object (tools/record makeEvent).
 func (e *pendingEvent) objectName() string {
 	var room [128]byte
 	return string(strconv.AppendInt(append(append(room[:0], e.name...), '.'), e.nano, 16))
@@ -253,7 +259,8 @@ func (r *Recorder) object(e *pendingEvent) corev1.Event {
 	}
 }
 
-// isSpam takes one from the object's bucket; true when it is empty (tools/record EventSourceObjectSpamFilter).
+// isSpam takes a token from the object's bucket and reports whether the bucket was empty (tools/record
+// EventSourceObjectSpamFilter).
 func (r *Recorder) isSpam(key uint64) bool {
 	now := r.client.Scope().Now()
 	paid := max(r.spam[key], now).Add(eventSpamEvery)
@@ -261,7 +268,7 @@ func (r *Recorder) isSpam(key uint64) bool {
 		return true
 	}
 	if len(r.spam) >= eventCache {
-		for k, t := range r.spam { // any order: removes what has no effect any more
+		for k, t := range r.spam { // any order: each expired entry is deleted independently
 			if t <= now {
 				delete(r.spam, k)
 			}
@@ -271,7 +278,7 @@ func (r *Recorder) isSpam(key uint64) bool {
 	return false
 }
 
-// send writes the first event of the queue.
+// send writes the Event at the head of the queue.
 func (r *Recorder) send() {
 	e := r.first
 	e.tries++
@@ -288,7 +295,7 @@ func (r *Recorder) send() {
 	}
 	r.client.Scope().Kernel().Because(e.cause)
 	r.client.Start(request, func(_ *api.Response, err error) {
-		if err == nil { // nobody looks at it any more
+		if err == nil { // the server no longer references the request
 			r.spares.writes.Give(w)
 		}
 		r.sent(e, err)
@@ -302,10 +309,10 @@ func (r *Recorder) sent(e *pendingEvent, err error) {
 		e.patch = false
 		r.send()
 		return
-	case saidByServer(err), e.tries >= eventTries: // the server rejected it; unable to write it
+	case saidByServer(err), e.tries >= eventTries: // drop the Event: it was rejected or is out of retries
 	default:
 		wait := eventRetryAfter
-		if e.tries == 1 { // spreads the clients of a master that is coming back (tools/record recordToSink)
+		if e.tries == 1 { // jitter the first retry so that clients do not all hit a recovering API server at once (tools/record recordToSink)
 			wait = r.random.Between(0, eventRetryAfter)
 		}
 		r.client.Scope().After(wait, "event", r.send)

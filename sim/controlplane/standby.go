@@ -6,23 +6,24 @@ import (
 	"ksim/sim"
 )
 
-// standby is a candidate's wait while another holds the lock. As long as nothing happens each look finds it renewed, so
-// the looks are left out (hardware.Datacenter.Rest); then the candidate remembers what they would have found.
+// standby is the state of a candidate while another one holds the lock. In an idle cluster every poll finds the lock
+// renewed, so the datacenter quiesces the candidate and the polls are skipped. On waking, the candidate reconstructs
+// what they would have observed.
 type standby struct {
 	kernel  *sim.Kernel
-	renewed sim.Time // when a look last found that the holder had renewed the lock
+	renewed sim.Time // time of the last poll that found the lock renewed by its holder
 	woken   sim.Signal
 	resumed sim.Time
-	looked  sim.Time // the last look that was left out
+	looked  sim.Time // time of the last skipped poll
 }
 
-// Resume has the candidate look again, in its rhythm.
+// Resume wakes the candidate, which continues polling on its original schedule.
 func (s *standby) Resume() {
 	s.resumed = s.kernel.Now()
 	s.woken.Broadcast()
 }
 
-// untilNextLook waits between two looks at the lock (wait.JitterUntil); the last one began then.
+// waitForNextPoll waits between two polls of the lock (wait.JitterUntil). began is the start time of the previous poll.
 func (le *LeaderElector) untilNextLook(p *sim.Proc, began sim.Time) {
 	pause := func() time.Duration { return le.random.Jitter(le.config.RetryPeriod, jitterPerMille) }
 	s, ended := &le.standby, p.Now()
@@ -36,19 +37,20 @@ func (le *LeaderElector) untilNextLook(p *sim.Proc, began sim.Time) {
 	p.Sleep(next.Sub(p.Now()))
 }
 
-// saw notes that the lock was found changed since the last look. A renewal that one of those that were left out would
-// have found was seen then; what is older than the last look has come back from a snapshot, and is new.
+// observeChange records that the lock has changed since the last poll. A renewal that a skipped poll would have seen
+// counts as observed at that poll. A record older than the last one read was restored from a snapshot and counts as
+// new.
 func (s *standby) saw(le *LeaderElector, now *lockState) {
-	var written sim.Time // 0 is unknown: of a write that was done after its client had given it up
+	var written sim.Time // 0 if unknown, as for a write that was applied after its client gave up
 	if now.written > 0 {
 		written = s.kernel.Trace().Event(now.written).T
 	}
-	fresh := now.written > 0 && s.kernel.Now().Sub(written) < 2*le.config.RetryPeriod // not the last of a dead holder
+	fresh := now.written > 0 && s.kernel.Now().Sub(written) < 2*le.config.RetryPeriod // an older renewal may be the last one of a dead holder
 	if holder := now.record.HolderIdentity; fresh && holder != "" && holder == le.read.record.HolderIdentity {
 		s.renewed = s.kernel.Now()
 	}
 	if s.looked > 0 && now.written > le.seenBy && written <= s.looked {
 		le.observedAt = s.looked
 	}
-	s.looked = 0 // later changes were written after this look
+	s.looked = 0 // any later change was written after this poll
 }

@@ -6,22 +6,22 @@ import (
 	"ksim/sim/api"
 )
 
-// Key names an object within its resource.
+// Key identifies an object within its resource by namespace and name.
 type Key = api.Key
 
-// Store holds the objects that an informer knows, by key and by any number of indexes. Its order is that of arrival,
-// disturbed by deletions: arbitrary, but the same in every run. (Models client-go's ThreadSafeStore,
-// tools/cache/store.go, v0.36.)
+// Store is an informer's cache. It holds objects by key and by any number of indexes. Objects are kept in insertion
+// order, except that deletions move them, so the order is arbitrary but deterministic. It corresponds to client-go's
+// ThreadSafeStore (tools/cache/store.go, v0.36).
 type Store[T api.Object] struct {
 	byKey   map[Key]*entry[T]
 	all     bucket[T]
 	indexes []*Index[T]
-	fresh   []entry[T]  // for the next objects: one piece of memory for many
-	free    []*entry[T] // of objects that were removed
+	fresh   []entry[T]  // unused entries, allocated in bulk
+	free    []*entry[T] // entries of removed objects, available for reuse
 	tallies []func(object T, sign int)
 }
 
-// Index finds objects by one property, as pods by the node that they are bound to.
+// Index looks up the objects of a Store by one property, such as pods by node name.
 type Index[T api.Object] struct {
 	of      func(T) string
 	number  int
@@ -35,21 +35,21 @@ type bucket[T api.Object] struct {
 
 type entry[T api.Object] struct {
 	object T
-	at     int        // in Store.all
-	places []place[T] // by index number
+	at     int        // position in Store.all
+	places []place[T] // position in each index, by index number
 }
 
 type place[T api.Object] struct {
-	in *bucket[T] // nil: not in this index
+	in *bucket[T] // nil if the object is not in this index
 	at int
 }
 
 func newStore[T api.Object]() *Store[T] { return &Store[T]{byKey: map[Key]*entry[T]{}} }
 
-// Len returns how many objects there are.
+// Len returns the number of objects in the store.
 func (s *Store[T]) Len() int { return len(s.all.entries) }
 
-// Get returns the object of that key.
+// Get returns the object with the given key.
 func (s *Store[T]) Get(key Key) (object T, ok bool) {
 	if e := s.byKey[key]; e != nil {
 		return e.object, true
@@ -57,22 +57,22 @@ func (s *Store[T]) Get(key Key) (object T, ok bool) {
 	return object, false
 }
 
-// Named is Get for a namespace ("" for cluster-scoped resources) and a name.
+// Named is like Get but takes a namespace ("" for cluster-scoped resources) and a name.
 func (s *Store[T]) Named(namespace, name string) (object T, ok bool) {
 	return s.Get(Key{Namespace: namespace, Name: name})
 }
 
-// At returns the i-th of Len objects. For loops that neither wait nor change the store.
+// At returns the i-th object, for 0 <= i < Len(). A loop that uses it must not block or modify the store.
 func (s *Store[T]) At(i int) T { return s.all.entries[i].object }
 
-// List returns all objects in a slice of the caller's.
+// List returns all objects in a new slice.
 func (s *Store[T]) List() []T { return s.all.objects() }
 
-// Index adds an index; of returns the value that an object is found by, "" when it is not to be found.
+// Index adds an index to the store. valueOf returns the value under which an object is indexed, or "" to leave it out.
 func (s *Store[T]) Index(of func(T) string) *Index[T] {
 	index := &Index[T]{of: of, number: len(s.indexes), buckets: map[string]*bucket[T]{}}
 	s.indexes = append(s.indexes, index)
-	s.fresh, s.free = nil, nil // have too few places
+	s.fresh, s.free = nil, nil // these entries have no slot for the new index
 	for _, e := range s.all.entries {
 		e.places = append(e.places, place[T]{})
 		index.put(e, of(e.object))
@@ -80,8 +80,8 @@ func (s *Store[T]) Index(of func(T) string) *Index[T] {
 	return index
 }
 
-// Tally has fn told of every state that enters (sign +1) or leaves (-1) the store from now on, before any handler: sums
-// over objects are kept by it at a cost of one object for each change.
+// Tally registers fn to be called, before any handler, for every object version that is added to (sign +1) or removed
+// from (sign -1) the store. This lets callers maintain sums over all objects incrementally.
 func (s *Store[T]) Tally(fn func(object T, sign int)) { s.tallies = append(s.tallies, fn) }
 
 func (s *Store[T]) tally(object T, sign int) {
@@ -90,7 +90,7 @@ func (s *Store[T]) tally(object T, sign int) {
 	}
 }
 
-// Get returns the objects with that value in a slice of the caller's.
+// Get returns the objects indexed under value, in a new slice.
 func (index *Index[T]) Get(value string) []T {
 	if b := index.buckets[value]; b != nil {
 		return b.objects()
@@ -98,7 +98,7 @@ func (index *Index[T]) Get(value string) []T {
 	return nil
 }
 
-// Len returns how many objects have that value.
+// Len returns the number of objects indexed under value.
 func (index *Index[T]) Len(value string) int {
 	if b := index.buckets[value]; b != nil {
 		return len(b.entries)
@@ -106,7 +106,7 @@ func (index *Index[T]) Len(value string) int {
 	return 0
 }
 
-// Values returns those values with objects for which is reports true, sorted.
+// Values returns the index values for which match returns true, sorted.
 func (index *Index[T]) Values(is func(string) bool) []string {
 	var values []string
 	for value := range index.buckets { // any order: sorted below
@@ -126,7 +126,7 @@ func (b *bucket[T]) objects() []T {
 	return objects
 }
 
-// set stores an object and returns what was there before.
+// set stores object and returns the previous version, if any.
 func (s *Store[T]) set(object T) (old T, had bool) {
 	key := api.KeyOf(object)
 	e := s.byKey[key]
@@ -153,7 +153,7 @@ func (s *Store[T]) set(object T) (old T, had bool) {
 	return old, true
 }
 
-// newEntry returns an entry that is empty, with its places.
+// newEntry returns an empty entry with a slot for each index.
 func (s *Store[T]) newEntry() *entry[T] {
 	if n := len(s.free); n > 0 {
 		e := s.free[n-1]
@@ -176,7 +176,7 @@ func (s *Store[T]) newEntry() *entry[T] {
 	return e
 }
 
-// remove takes an object out and returns it.
+// remove deletes the object with the given key and returns it.
 func (s *Store[T]) remove(key Key) (old T, had bool) {
 	e := s.byKey[key]
 	if e == nil {
@@ -211,8 +211,8 @@ func (index *Index[T]) put(e *entry[T], value string) {
 	b.entries = append(b.entries, e)
 }
 
-// value is what the object that is in the store now is found by: to ask that object again would be to read memory that
-// nothing has touched since it came.
+// value returns the value under which e is currently indexed. It reads the bucket, because recomputing the value from
+// the old object would likely cause a CPU cache miss.
 func (index *Index[T]) value(e *entry[T]) string {
 	if b := e.places[index.number].in; b != nil {
 		return b.value

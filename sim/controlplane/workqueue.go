@@ -6,31 +6,32 @@ import (
 	"ksim/sim"
 )
 
-// Models client-go's rate limiting work queue (util/workqueue, v0.36): de-duplication, one worker per key, delayed and
-// rate limited adds. Leaves out: metrics and shutting down (a queue ends with its scope).
+// Models client-go's rate limiting work queue (util/workqueue, v0.36): deduplication, at most one worker per key, and
+// delayed and rate-limited adds. Leaves out: metrics and shutdown (a queue stops when its scope ends).
 
-// RateLimits says how soon a failed key comes back.
+// RateLimits determines how long a WorkQueue waits before retrying a failed key.
 type RateLimits struct {
-	Base, Max time.Duration // per key: Base x 2^failures, at most Max
-	Every     time.Duration // over all keys: one per Every once Burst is used up; 0: no such limit
+	Base, Max time.Duration // the per-key delay is Base * 2^failures, capped at Max
+	Every     time.Duration // minimum interval between retries across all keys once Burst is used up; 0 means no limit
 	Burst     int64
 }
 
-// DefaultRateLimits are client-go's DefaultControllerRateLimiter: 5 ms doubling to 1000 s per key, and 10/s with a
-// burst of 100 over all (util/workqueue/default_rate_limiters.go, v0.36).
+// DefaultRateLimits returns the limits of client-go's DefaultControllerRateLimiter: a per-key delay that doubles from
+// 5ms to 1000s, and an overall limit of 10 per second with a burst of 100 (util/workqueue/default_rate_limiters.go,
+// v0.36).
 func DefaultRateLimits() RateLimits {
 	return RateLimits{Base: 5 * time.Millisecond, Max: 1000 * time.Second, Every: 100 * time.Millisecond, Burst: 100}
 }
 
-// WorkQueue holds the keys that a controller has yet to sync. A key that is added while it waits is there once; one
-// that is added while it is synced comes again afterwards.
+// WorkQueue holds the keys that a controller has yet to sync. Adding a key that is already queued has no effect. A key
+// added while it is being synced is synced again afterward.
 type WorkQueue[K comparable] struct {
 	scope    *sim.Scope
 	limits   RateLimits
 	order    []K
 	items    map[K]*queueItem
 	failures map[K]int
-	paidTo   sim.Time // of the overall bucket: when all that was taken will have been paid back
+	paidTo   sim.Time // time at which the overall token bucket will be full again
 
 	workers, busy int
 	name          string
@@ -38,23 +39,23 @@ type WorkQueue[K comparable] struct {
 }
 
 type queueItem struct {
-	waiting    bool // in order, or to go there when processing ends
+	waiting    bool // the key is queued, or will be queued when processing ends
 	processing bool
 	cause      sim.EventID
-	timer      sim.Timer // of AddAfter
+	timer      sim.Timer // timer of a pending AddAfter
 	readyAt    sim.Time
 }
 
-// NewWorkQueue makes an empty queue that lives in scope.
+// NewWorkQueue returns an empty queue that stops when scope ends.
 func NewWorkQueue[K comparable](scope *sim.Scope, limits RateLimits) *WorkQueue[K] {
 	return &WorkQueue[K]{scope: scope, limits: limits, items: map[K]*queueItem{}, failures: map[K]int{}}
 }
 
-// Run has keys synced from now on, by at most that many workers at a time. sync runs as a process, with the cause of
-// the latest Add of its key.
+// Run starts syncing keys with at most the given number of concurrent workers. sync runs in a simulated process, with
+// the trace cause of the key's latest Add.
 //
-// Workers are started when there is work and end when there is none: a parked process costs memory, and a queue with
-// nobody waiting looks the same from outside.
+// Workers are started on demand and exit when the queue is empty. This saves the memory of idle processes and makes no
+// observable difference.
 func (q *WorkQueue[K]) Run(name string, workers int, sync func(p *sim.Proc, key K)) {
 	q.name = name
 	q.workers = workers
@@ -64,8 +65,8 @@ func (q *WorkQueue[K]) Run(name string, workers int, sync func(p *sim.Proc, key 
 	}
 }
 
-// RunRetrying is Run for a sync that may fail: its key then comes back after the rate limit; after maxRetries failures
-// in a row (0: no limit) it is dropped.
+// RunRetrying is like Run for a sync function that can fail. A failed key is requeued with rate limiting, and dropped
+// after maxRetries consecutive retries (0 means no limit).
 func (q *WorkQueue[K]) RunRetrying(name string, workers, maxRetries int, sync func(*sim.Proc, K) error) {
 	q.Run(name, workers, func(p *sim.Proc, key K) {
 		err := sync(p, key)
@@ -77,13 +78,13 @@ func (q *WorkQueue[K]) RunRetrying(name string, workers, maxRetries int, sync fu
 	})
 }
 
-// Len returns how many keys wait, not counting those that wait for a delay.
+// Len returns the number of queued keys, excluding those that are waiting for a delay to expire.
 func (q *WorkQueue[K]) Len() int { return len(q.order) }
 
-// Idle reports whether nothing waits and nothing is being synced.
+// Idle reports whether no key is queued or being synced.
 func (q *WorkQueue[K]) Idle() bool { return len(q.order) == 0 && q.busy == 0 }
 
-// Add queues a key now.
+// Add queues key immediately.
 func (q *WorkQueue[K]) Add(key K) {
 	item := q.item(key)
 	item.cause = q.scope.Kernel().Cause()
@@ -96,7 +97,7 @@ func (q *WorkQueue[K]) Add(key K) {
 	}
 }
 
-// AddAfter queues a key after d. Of several delays of one key the one that ends first counts.
+// AddAfter queues key after d. If the key already has a pending delay, the earlier time wins.
 func (q *WorkQueue[K]) AddAfter(key K, d time.Duration) {
 	if d <= 0 {
 		q.Add(key)
@@ -114,20 +115,20 @@ func (q *WorkQueue[K]) AddAfter(key K, d time.Duration) {
 	item.timer = q.scope.After(d, "work queue delay", func() { q.Add(key) })
 }
 
-// AddRateLimited queues a key after as long as the rate limits say, and counts a failure.
+// AddRateLimited counts a failure for key and queues it after the delay given by the rate limits.
 func (q *WorkQueue[K]) AddRateLimited(key K) { q.AddAfter(key, q.limit(key)) }
 
-// Forget resets the failures of a key.
+// Forget resets the failure count of key.
 func (q *WorkQueue[K]) Forget(key K) { delete(q.failures, key) }
 
-// NumRequeues returns how often a key was added by AddRateLimited since Forget.
+// NumRequeues returns how many times AddRateLimited was called for key since the last Forget.
 func (q *WorkQueue[K]) NumRequeues(key K) int { return q.failures[key] }
 
 func (q *WorkQueue[K]) limit(key K) time.Duration {
 	failed := q.failures[key]
 	q.failures[key] = failed + 1
 	delay := q.limits.Max
-	if failed < 40 && q.limits.Base<<failed>>failed == q.limits.Base { // no overflow
+	if failed < 40 && q.limits.Base<<failed>>failed == q.limits.Base { // guard against overflow
 		delay = min(q.limits.Base<<failed, q.limits.Max)
 	}
 	if q.limits.Every > 0 {
@@ -159,7 +160,7 @@ func (q *WorkQueue[K]) startWorker() {
 	}
 }
 
-// work syncs keys until none is left.
+// work syncs keys until the queue is empty.
 func (q *WorkQueue[K]) work(p *sim.Proc) {
 	for len(q.order) > 0 {
 		key := q.order[0]

@@ -41,7 +41,7 @@ func TestRateLimitIsCappedAndForgotten(t *testing.T) {
 	assert.Equal(t, 5*time.Millisecond, q.limit("a"))
 }
 
-// Over all keys a hundred retries are free, then ten a second.
+// Across all keys, the first 100 retries are not throttled. After that, the limit is 10 per second.
 func TestOverallBucketLimitsRetriesOfManyKeys(t *testing.T) {
 	b := newBench(t)
 	q := NewWorkQueue[string](b.client.Scope(), DefaultRateLimits())
@@ -63,7 +63,8 @@ func TestKeyDroppedAfterMaxRetries(t *testing.T) {
 	assert.True(t, q.Idle())
 }
 
-// Whatever is added in whatever order: no key is synced twice at once, no add is lost, and workers are never exceeded.
+// For any sequence of adds, no key is synced concurrently with itself, no add is lost, and the worker limit is
+// respected.
 func TestWorkQueueProperties(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		k := sim.New(1)

@@ -9,18 +9,18 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Connection is the simulated twin of a real TCP connection.
+// Connection is the simulated counterpart of a real client's TCP connection.
 type Connection struct {
 	Number  int
-	Address string            // that was dialled
-	Process *hardware.Process // stands for the client, and ends with the connection
-	Conn    *hardware.Conn    // nil: it is still being made
+	Address string            // the simulated address that the client dialed
+	Process *hardware.Process // simulated process that represents the client; exits when the connection ends
+	Conn    *hardware.Conn    // nil until the dial has completed
 	clients *Clients
 	handle  Handler
-	calls   []*Call     // that have not ended, oldest first
-	began   sim.EventID // the first request of its latest Change
-	changed sim.Time    // when it has last changed something
-	silent  bool        // the server has accepted the connection, but does not serve yet
+	calls   []*Call     // calls in progress, oldest first
+	began   sim.EventID // trace event of the first request in the connection's latest Change
+	changed sim.Time    // time of the connection's most recent mutating request
+	silent  bool        // the server has accepted the connection but is not serving yet
 }
 
 func (cs *Clients) connect(m *Message) {
@@ -40,7 +40,7 @@ func (cs *Clients) connect(m *Message) {
 			}
 		})
 	})
-	if !c.Process.Alive() { // the administrator's machine is off
+	if !c.Process.Alive() { // the administrator's machine is powered off
 		c.Lost(hardware.ErrUnreachable)
 		return
 	}
@@ -53,26 +53,26 @@ func (c *Connection) connected(err error) {
 	}
 }
 
-// AwaitGreeting lets a Protocol hold up the client's handshake until it calls greeted. Meanwhile a client with several
-// endpoints uses the others.
+// AwaitGreeting lets a Protocol delay the client's handshake until the returned function is called. In the meantime, a
+// client with several endpoints uses the others.
 func (c *Connection) AwaitGreeting() (greeted func()) {
 	c.silent = true
 	return func() {
 		c.silent = false
-		if c.handle != nil { // otherwise the greeting has overtaken the end of the dial
+		if c.handle != nil { // If handler is nil, the greeting arrived before the dial completed, and connect notifies the peer.
 			c.connected(nil)
 		}
 	}
 }
 
-// Lost tells the client that the simulated connection has ended, and ends all its calls.
+// Lost notifies the client that the simulated connection has ended, and terminates all of its calls.
 func (c *Connection) Lost(err error) {
 	if peer := c.clients.Peer; c.close() && peer != nil {
 		peer.Lost(c.Number, err)
 	}
 }
 
-// close ends the connection, and reports whether it was open.
+// close closes the connection and reports whether it was open.
 func (c *Connection) close() bool {
 	i := slices.Index(c.clients.open, c)
 	if i < 0 {
@@ -86,7 +86,7 @@ func (c *Connection) close() bool {
 }
 
 func (c *Connection) begin(m *Message) {
-	if c.handle == nil || c.silent { // only a file that was written by hand sends before it is connected
+	if c.handle == nil || c.silent { // only a hand-written recording sends a request before it is connected
 		return
 	}
 	call := &Call{Message: m, connection: c, scope: c.Process.Scope().Child("call")}
@@ -112,24 +112,24 @@ func (c *Connection) find(number int) *Call {
 	return nil
 }
 
-// Wait says what a client waits for. At speed 0, time passes only while a client waits.
+// WaitKind describes what a client is waiting for. At speed 0, virtual time advances only while a client is waiting.
 type Wait int
 
-// What a client can wait for.
+// The possible values of WaitKind.
 const (
-	ForAnswer  Wait = iota // that the server owes
-	ForChange              // of one object, as kubectl wait does
-	ForNothing             // as an informer, which only listens
+	ForAnswer  Wait = iota // the client is waiting for the server's response
+	ForChange              // the client is waiting for one object to change, as kubectl wait does
+	ForNothing             // the client only listens, as an informer does
 )
 
-// Call is one request with its answer.
+// Call is one request and its response.
 type Call struct {
 	*Message          // the request
-	Waits      Wait   // the handler of a stream changes it
-	Trailer    Header // is sent when the handler returns
+	Waits      Wait   // what the client is waiting for; updated by streaming handlers
+	Trailer    Header // sent to the client when the handler returns
 	connection *Connection
 	scope      *sim.Scope
-	more       *sim.Queue[*Message] // Send and Finish; nil: the body is complete
+	more       *sim.Queue[*Message] // Send and Finish messages of a streaming request; nil once the body is complete
 }
 
 func (c *Call) receive(m *Message) {
@@ -145,7 +145,7 @@ func (c *Call) end() {
 	c.scope.Kill("the call has ended")
 }
 
-// peer returns the peer that gets the answer; nil: nobody does.
+// peer returns the Peer that receives the response, or nil if there is none.
 func (c *Call) peer() Peer {
 	if !c.scope.Alive() {
 		return nil
@@ -153,7 +153,7 @@ func (c *Call) peer() Peer {
 	return c.connection.clients.Peer
 }
 
-// Next waits for more data of a request that streams; ok is false when the client has sent all.
+// Next waits for the next chunk of a streaming request body; ok is false once the client has finished sending.
 func (c *Call) Next(p *sim.Proc) (data string, ok bool) {
 	if c.more == nil {
 		return "", false
@@ -166,26 +166,26 @@ func (c *Call) Next(p *sim.Proc) (data string, ok bool) {
 	return m.Body, true
 }
 
-// Heard reports whether anybody gets the answer. If not, a handler need not encode it, but must do the same in the
-// simulation.
+// HasPeer reports whether a real client will receive the response. If not, a handler may skip encoding it, but must
+// still have the same effect on the simulation.
 func (c *Call) Heard() bool { return c.peer() != nil }
 
-// Head begins the answer.
+// WriteHeader sends the status code and header of the response.
 func (c *Call) Head(status int, header Header) {
 	if peer := c.peer(); peer != nil {
 		peer.Head(c.Connection, c.Call, status, header)
 	}
 }
 
-// Write adds to the answer. The data must not be changed afterwards.
+// Write appends data to the response body. The caller must not modify data afterward.
 func (c *Call) Write(data []byte) {
 	if peer := c.peer(); peer != nil {
 		peer.Write(c.Connection, c.Call, data)
 	}
 }
 
-// RealURL returns the URL at which a real client reaches a simulated one; if there is none, the simulated one. The
-// result differs from session to session, so it may only go into an answer.
+// RealURL translates a simulated URL to one that a real client can reach, or returns it unchanged if there is none. The
+// result varies between sessions, so it must be used only in responses.
 func (c *Call) RealURL(simulated string) string {
 	if translate := c.connection.clients.RealURL; translate != nil {
 		return translate(simulated)
@@ -193,32 +193,32 @@ func (c *Call) RealURL(simulated string) string {
 	return simulated
 }
 
-// Client names the program that asks, by the beginning of its User-Agent: kubectl, helm.
+// Client returns the name of the calling program, such as kubectl or helm, based on its User-Agent.
 func (c *Call) Client() string {
 	name, _, _ := strings.Cut(c.Header.Get("User-Agent"), "/")
 	name = strings.TrimSpace(name)
 	switch name {
 	case "":
 		return "client"
-	case "grpc-go": // etcdctl does not say its name
+	case "grpc-go": // etcdctl's User-Agent names only its gRPC library
 		return "etcd-client"
 	}
 	return name
 }
 
-// Change is the first of several requests by which a client changes something, one soon after the other: one act of a
-// person, such as kubectl apply.
+// Change represents one user action, such as kubectl apply. The action may consist of several mutating requests in
+// quick succession; Change records the first.
 type Change struct {
 	Request *Message
-	Says    string // kubectl: delete pod/default/web
+	Says    string // for example, "kubectl: delete pod/default/web"
 }
 
-// pause is how long a connection must have changed nothing before its next request counts as a new Change. chosen:
-// longer than the two seconds between the renewals of a leader's lease, which nobody does by hand.
+// changeGap is how long a connection must go without a mutating request before the next one starts a new Change. A
+// heuristic: it exceeds the 2s between leader election Lease renewals, which are not user actions.
 const pause = 5 * time.Second
 
-// Changes notes in the trace that the client is about to change something, as the cause of all that follows. request
-// says it in a few words, such as "delete pod/default/web".
+// RecordChange emits a trace event for a mutating request and makes it the cause of what follows. request is a short
+// description, such as "delete pod/default/web".
 func (c *Call) Changes(request string) {
 	e := sim.Event{Level: sim.Fault, Reason: "ClientRequest", Object: "client/" + c.Client(), Message: request}
 	e.Name = c.Client() + ": " + request

@@ -1,14 +1,14 @@
-// Package gateway lets real programs use the simulated cluster: kubectl, etcdctl, an operator.
+// Package gateway lets real programs such as kubectl, etcdctl or an operator use the simulated cluster.
 //
-// Everything that such a client does arrives as a Message: it connects, sends an HTTP request, sends more data, cancels
-// the request, or closes the connection. Messages are plain data, so a run can record them and replay them without a
-// network. Each real connection has a simulated one, from the administrator's machine, and so it meets the same
-// balancer, the same dead server and the same cut cable as any simulated client.
+// Everything such a client does arrives as a Message: connecting, sending an HTTP request, sending more data, canceling
+// the request, or closing the connection. Messages are plain data, so a run can record them and replay them without a
+// network. Each real connection is backed by a simulated one from the administrator's machine, so it goes through the
+// same load balancer and is subject to the same faults as any simulated client.
 //
-// A Protocol turns requests into those of the simulation, and its answers into bytes: kubeapi for the Kubernetes API,
-// etcdapi for etcd's gRPC. Sockets, TLS and the wall clock are in internal/live/serve.
+// A Protocol translates real requests into simulated ones and encodes the responses: kubeapi for the Kubernetes API,
+// etcdapi for etcd's gRPC API. Sockets, TLS and the wall clock are handled in internal/live/serve.
 //
-// What always holds: a run depends only on the messages and their times, never on the Peer that gets the answers.
+// A run depends only on the messages and their times, never on the Peer that receives the responses.
 //
 // Start reading at Clients.Receive.
 package gateway
@@ -22,20 +22,20 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Action is what a client does.
+// Action is the type of a client Message.
 type Action string
 
-// The actions of a client.
+// The actions that a client can take.
 const (
 	Connect Action = "connect" // opens a connection
-	Request Action = "request" // begins a call
-	Send    Action = "send"    // adds data to a call that streams
-	Finish  Action = "finish"  // ends the data of a call that streams; the answer goes on
-	Cancel  Action = "cancel"  // gives a call up
+	Request Action = "request" // starts a call
+	Send    Action = "send"    // sends more data on a streaming call
+	Finish  Action = "finish"  // ends the request body of a streaming call; the response continues
+	Cancel  Action = "cancel"  // cancels a call
 	Close   Action = "close"   // closes the connection
 )
 
-// The APIs that a connection can speak.
+// The APIs that a connection can use.
 const (
 	Kubernetes = "kubernetes"
 	Etcd       = "etcd"
@@ -43,12 +43,12 @@ const (
 
 // Port is a simulated address that real clients can dial.
 type Port struct {
-	Machine string // "": the address is that of a load balancer
+	Machine string // the machine that serves the port, or "" for a load balancer
 	API     string // Kubernetes or Etcd
-	Address string // lb-1:6443
+	Address string // for example, lb-1:6443
 }
 
-// PortsOf lists the ports of a cluster. The first is the one that administrators use.
+// PortsOf lists the ports of a cluster. The first is the API endpoint that administrators use.
 func PortsOf(c *spec.Cluster) []Port {
 	const etcdPort = 2379
 	ports := []Port{{"", Kubernetes, c.Endpoint()}}
@@ -69,25 +69,25 @@ func PortsOf(c *spec.Cluster) []Port {
 	return ports
 }
 
-// Message is one action of a client.
+// Message describes one action of a real client.
 type Message struct {
-	At         time.Duration // since the start of the run
+	At         time.Duration // time since the start of the run
 	Does       Action
-	Connection int // counts from 1
-	Call       int // counts from 1 on each connection; 0 for Connect and Close
+	Connection int // connection number, starting at 1
+	Call       int // call number within the connection, starting at 1; 0 for Connect and Close
 
-	API, Address string // of Connect: Kubernetes or Etcd, and a simulated address such as lb-1:6443
+	API, Address string // for Connect: Kubernetes or Etcd, and a simulated address such as lb-1:6443
 
-	Method, URL string // of Request; the URL is a path with its query
-	Header      Header // of Request
-	Streams     bool   // of Request: its body is not complete, and goes on with Send
-	Body        string // of Request and Send
+	Method, URL string // for Request: the HTTP method, and the path with its query
+	Header      Header // for Request: the HTTP header
+	Streams     bool   // for Request: the body is incomplete and continues in Send messages
+	Body        string // for Request and Send: the body data
 }
 
-// Header has the lines of an HTTP header, by their canonical names, such as Content-Type.
+// Header holds HTTP header values by canonical name, such as Content-Type.
 type Header map[string][]string
 
-// Get returns the first value of a name; "": there is none.
+// Get returns the first value of the named header, or "" if there is none.
 func (h Header) Get(name string) string {
 	if len(h[name]) == 0 {
 		return ""
@@ -95,48 +95,49 @@ func (h Header) Get(name string) string {
 	return h[name][0]
 }
 
-// Peer is the real end of all connections. Its methods are called during events, so they must not block.
+// Peer is the real-world end of all connections. Its methods are called from simulation events, so they must not block.
 type Peer interface {
-	// Connected tells how the dial has ended: nil, or an error of hardware.Process.Dial.
+	// Connected reports the result of the dial: nil, or an error from hardware.Process.Dial.
 	Connected(connection int, err error)
-	// Lost tells that the other end has closed or reset the connection. Its calls have ended, too.
+	// Lost reports that the server side closed or reset the connection. All of its calls have ended too.
 	Lost(connection int, err error)
-	// Head begins the answer to a call.
+	// Head sends the status code and header of a call's response.
 	Head(connection, call int, status int, header Header)
-	// Write adds to the answer. The peer may keep the data.
+	// Write appends data to the response body. The peer may retain data.
 	Write(connection, call int, data []byte)
-	// End ends the answer, with a trailer that may be nil. With an error, the answer breaks off.
+	// End completes the response with an optional trailer. If err is not nil, the response is aborted.
 	End(connection, call int, trailer Header, err error)
 }
 
-// Handler answers one call, as a process of the simulation. It is unwound when the client gives the call up or the
-// connection ends, so its deferred functions run. If it returns an error, the answer breaks off.
+// Handler serves one call in a simulated process. If the client cancels the call or the connection ends, the process is
+// unwound and its deferred functions run. Returning an error aborts the response.
 type Handler func(p *sim.Proc, call *Call) error
 
-// Protocol takes over a connection that has just been made, and returns the handler of its calls. It must call
+// Protocol takes over a newly established connection and returns the handler for its calls. It must call
 // Connection.Lost when the simulated connection ends.
 type Protocol func(c *Connection) Handler
 
-// Clients are the real clients of one run.
+// Clients tracks the real clients that are connected to one run.
 type Clients struct {
-	// Peer gets the answers; nil: nobody does, as in a replay.
+	// Peer receives the responses. It is nil if they are discarded, as in a replay.
 	Peer    Peer
-	Changes []Change // oldest first
-	// RealURL turns a simulated URL into one that real clients can reach. Only answers use it. It may be nil.
+	Changes []Change // the user actions so far, oldest first
+	// RealURL, if not nil, translates a simulated URL to one that real clients can reach. It is used only in responses.
 	RealURL func(simulated string) string
 
 	machine   *hardware.Machine
 	protocols map[string]Protocol
-	open      []*Connection // oldest first
+	open      []*Connection // open connections, oldest first
 }
 
-// New returns clients that connect from a machine, with a protocol for each API.
+// New returns a Clients whose connections originate from the given machine. protocols maps each API name to its
+// implementation.
 func New(from *hardware.Machine, protocols map[string]Protocol) *Clients {
 	return &Clients{machine: from, protocols: protocols}
 }
 
-// Receive does what a client has done. Call it between two events, at the message's time. A message for a connection
-// or a call that has ended does nothing: the client could not know that yet.
+// Receive applies a client's action to the simulation. Call it between two events, at the message's time. Messages for
+// a connection or call that has already ended are ignored, since the client may not have known.
 func (cs *Clients) Receive(m *Message) {
 	if m.Does == Connect {
 		cs.connect(m)
@@ -156,10 +157,11 @@ func (cs *Clients) Receive(m *Message) {
 	}
 }
 
-// Open returns the connections that are open or being made, oldest first. The caller must not change the list.
+// Open returns the connections that are open or being dialed, oldest first. The caller must not modify the slice.
 func (cs *Clients) Open() []*Connection { return cs.open }
 
-// Waiting reports whether a client waits: for a connection, for an answer, or for a change of one object.
+// Waiting reports whether any client is waiting for a connection or response, and whether any is waiting for an object
+// to change.
 func (cs *Clients) Waiting() (forAnswer, forChange bool) {
 	for _, c := range cs.open {
 		forAnswer = forAnswer || c.Conn == nil || c.silent

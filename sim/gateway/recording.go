@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// line is a Message in a recording. A body that is no text is in Binary.
+// recordedMessage is the JSON form of a Message in a recording. A body that is not printable text is stored in Binary.
 type line struct {
 	At         string `json:"at"`
 	Does       Action `json:"does"`
@@ -28,7 +28,7 @@ type line struct {
 	Binary     []byte `json:"base64,omitempty"`
 }
 
-// Recording returns messages as text, with one JSON object on each line.
+// FormatRecording encodes messages as text, with one JSON object per line.
 func Recording(messages []*Message) string {
 	var text bytes.Buffer
 	out := json.NewEncoder(&text)
@@ -39,18 +39,18 @@ func Recording(messages []*Message) string {
 		if !utf8.ValidString(m.Body) || strings.ContainsFunc(m.Body, unprintable) {
 			l.Body, l.Binary = "", []byte(m.Body)
 		}
-		_ = out.Encode(l) // it has only strings and numbers
+		_ = out.Encode(l) // cannot fail: the value contains only strings and numbers
 	}
-	return strings.ReplaceAll(text.String(), "$", `\u0024`) // in a scenario, ${name} would be a parameter
+	return strings.ReplaceAll(text.String(), "$", `\u0024`) // in a scenario file, ${name} would be expanded as a parameter
 }
 
-// unprintable reports whether a character would make a recording hard to read, or is not allowed in YAML.
+// isUnprintable reports whether r would make a recording hard to read or is not allowed in YAML.
 func unprintable(r rune) bool {
 	return r < ' ' && r != '\n' && r != '\t' || r >= 0x7f && r < 0xa0 || r == 0xfeff || r == 0xfffe || r == 0xffff
 }
 
-// ReadRecording reads what Recording has written for a cluster with these ports. An error names the line, counted from
-// 1.
+// ReadRecording parses the output of FormatRecording for a cluster with the given ports. Errors include the line
+// number, starting at 1.
 func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
 	number := 0
 	last := time.Duration(0)
@@ -75,11 +75,12 @@ func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
 	return messages, nil
 }
 
-// begun maps the numbers of a connection and a call to the message that began it. Entries stay after their end, because
-// a real client may still send a last message.
+// openingMessages maps a (connection, call) number pair to the Connect or Request message that opened it. Entries are
+// never removed, because a real client may send a final message after the end.
 type begun map[[2]int]*Message
 
-// add returns an error if a message does not belong to a connection or a call of the lines above.
+// add records m. It returns an error if m reuses a number or refers to a connection or call that no earlier line
+// opened.
 func (b begun) add(m *Message) error {
 	connection, call := b[[2]int{m.Connection, 0}], b[[2]int{m.Connection, m.Call}]
 	ofCall, begins := m.Does != Connect && m.Does != Close, m.Does == Connect || m.Does == Request
@@ -107,7 +108,7 @@ func (b begun) add(m *Message) error {
 	return nil
 }
 
-// checkPort returns an error if a message dials an address at which the cluster does not offer that API.
+// checkPort returns an error if m dials an address at which the cluster does not serve the requested API.
 func checkPort(m *Message, ports []Port) error {
 	if m.Does != Connect {
 		return nil

@@ -7,22 +7,23 @@ import (
 	"ksim/sim"
 )
 
-// This file finds out, for the trace, why an answer never came. A component that waits in vain cannot know the reason,
-// and must not act on it, but a reader of the trace wants to see it. So every fault that takes away power, a process or
-// a network path leaves its event in that place. When a request fails without an answer, its path is followed to the
-// first thing that was missing. This costs nothing until something fails.
+// This file determines, for the trace, why a response never arrived. A component that times out cannot know the reason
+// and must not act on it, but a reader of the trace wants to see it. Every fault that takes down a machine, process or
+// network path therefore records its trace event there. When a request fails without a response, its path is followed
+// to the first part that was down. This costs nothing until something fails.
 
-// loss records that something was taken away: by which event, and until when. It is kept after its end, because a
-// request that fails now may have been lost during that time.
+// outage records which trace event made something unavailable, and until when. It is kept after it ends, because a
+// request that fails now may have been lost during the outage.
 type loss struct {
 	by    sim.EventID
-	until sim.Time // lasting while it is away
+	until sim.Time // when the outage ended, or ongoing if it has not
 }
 
+// ongoing is the end time of an outage that has not ended.
 const lasting = sim.Time(1<<63 - 1)
 
 func (l *loss) begin(k *sim.Kernel) {
-	if l.until != lasting { // the first of two reasons counts
+	if l.until != lasting { // if there are several causes, keep the first
 		*l = loss{k.Cause(), lasting}
 	}
 }
@@ -34,8 +35,8 @@ func (l *loss) end(k *sim.Kernel) {
 	}
 }
 
-// blame finds the loss that explains the silence since a given time. A loss that still lasts comes before one that has
-// ended. Of several that last the first one counts, of several that have ended the last one.
+// causeFinder selects the outage that best explains a lack of responses since a given time. Ongoing outages take
+// precedence over ended ones. Among ongoing outages the earliest wins; among ended ones, the most recent.
 type blame struct {
 	loss
 	since sim.Time
@@ -50,8 +51,8 @@ func (b *blame) consider(l loss) {
 	}
 }
 
-// down considers everything that may have kept a program of a machine from running. It returns the program's process if
-// it runs.
+// considerProgram considers every outage that may have kept the named program from running on m. It returns the
+// program's process if it is running.
 func (b *blame) down(m *Machine, program string) (running *Process) {
 	b.consider(m.off)
 	b.consider(m.frost)
@@ -70,7 +71,7 @@ func (b *blame) down(m *Machine, program string) (running *Process) {
 	return running
 }
 
-// between considers everything that may have cut the connection between two machines.
+// considerLink considers every outage that may have cut the network between two machines.
 func (b *blame) between(from, to *Machine) {
 	if from == to {
 		return
@@ -82,14 +83,14 @@ func (b *blame) between(from, to *Machine) {
 	b.consider(wires[pair{to.index, from.index}].cut)
 }
 
-// wire records the faults of one direction between two machines. Of the faults that made it slow or lossy it keeps the
-// worst one; delay is how much longer a message takes because of it.
+// linkHistory records the outages of one direction between two machines. Of the faults that made the link slow or lossy
+// it keeps the worst; delay is the latency which that fault adds.
 type wire struct {
 	cut, slow loss
 	delay     time.Duration
 }
 
-// slowed returns the event that made the connection between two machines slow or lossy.
+// slowLinkCause returns the event that made the link between two machines slow or lossy.
 func (n *network) slowed(from, to *Machine, since sim.Time) sim.EventID {
 	b := blame{since: since}
 	b.consider(n.wires[pair{from.index, to.index}].slow)
@@ -97,9 +98,9 @@ func (n *network) slowed(from, to *Machine, since sim.Time) sim.EventID {
 	return b.by
 }
 
-// Absent returns, for the trace, why a program of the machine may not have done its work since then: the machine was
-// off or frozen; the program had ended, was stopped or never started; or what kept it from working (Failed, Needs).
-// 0: nothing is known.
+// DowntimeCause returns the trace event that explains why the named program may not have done its work since the given
+// time, or 0 if unknown. The machine may have been off or frozen; the program may have exited, been paused or never
+// started; or it may have been blocked (see Process.RecordFailure and Process.AddDependency).
 func (m *Machine) Absent(program string, since sim.Time) sim.EventID {
 	b := blame{since: since}
 	p := b.down(m, program)
@@ -112,8 +113,8 @@ func (m *Machine) Absent(program string, since sim.Time) sim.EventID {
 	return b.by
 }
 
-// Unheard returns, for the trace, the event that explains why no message from a program of another machine has reached
-// the process since then. 0: nothing is known.
+// SilenceCause returns the trace event that explains why the process has received nothing from a program on another
+// machine since the given time, or 0 if unknown.
 func (p *Process) Unheard(from *Machine, program string, since sim.Time) sim.EventID {
 	b := blame{since: since}
 	b.down(from, program)
@@ -121,11 +122,11 @@ func (p *Process) Unheard(from *Machine, program string, since sim.Time) sim.Eve
 	return b.by
 }
 
-// Failed records that the process could not do its work for others, because of the current cause.
+// RecordFailure records that the process failed to serve its clients, and attributes this to the current trace cause.
 func (p *Process) Failed() { p.trouble = loss{p.Kernel().Cause(), p.Kernel().Now()} }
 
-// Recovered returns, for the trace, the event that ended the trouble which kept the process from its work at some time
-// since then. 0: nothing is known.
+// RecoveryCause returns the trace event that ended an outage that affected the process since the given time, or 0 if
+// unknown.
 func (p *Process) Recovered(since sim.Time) sim.EventID {
 	b := blame{since: since}
 	b.down(p.machine, p.Name)
@@ -133,13 +134,13 @@ func (p *Process) Recovered(since sim.Time) sim.EventID {
 	return p.Kernel().Trace().EndOf(b.by)
 }
 
-// Needs registers a dependency of the process. fn returns the event that explains why the dependency has not answered
-// since the given time, or 0 if it knows none.
+// AddDependency registers a dependency of the process. fn returns the trace event that explains why the dependency has
+// not responded since the given time, or 0 if unknown.
 func (p *Process) Needs(fn func(since sim.Time) sim.EventID) { p.needs = append(p.needs, fn) }
 
-// Hindered returns, for the trace, the event that has kept the process from working since then. 0: nothing is known.
+// BlockedCause returns the trace event that has kept the process from working since the given time, or 0 if unknown.
 func (p *Process) Hindered(since sim.Time) sim.EventID {
-	if p.asked { // two processes depend on each other
+	if p.asked { // break a dependency cycle
 		return 0
 	}
 	p.asked = true
@@ -155,15 +156,15 @@ func (p *Process) Hindered(since sim.Time) sim.EventID {
 	return 0
 }
 
-// Silence returns, for the trace, the event that explains why nothing has arrived over the connection since then. It
-// looks at the machines, network links and processes along the connection, through proxies, and then at what the
-// process at the far end was waiting for itself. 0: nothing is known.
+// SilenceCause returns the trace event that explains why nothing has arrived on the connection since the given time, or
+// 0 if unknown. It inspects the machines, links and processes along the connection, following proxies, and then the
+// dependencies of the process at the far end.
 func (c *Conn) Silence(since sim.Time) sim.EventID {
 	late := sim.EventID(0)
 	for end := c; ; end = end.peer.next {
 		peer := end.peer
 		b := blame{since: since}
-		if peer.boot != peer.machine.boots { // the machine has been off
+		if peer.boot != peer.machine.boots { // the machine has rebooted since the connection was made
 			b.since = 0
 		}
 		b.consider(peer.machine.off)
@@ -190,7 +191,7 @@ func (c *Conn) Silence(since sim.Time) sim.EventID {
 	}
 }
 
-// Silence returns, for the trace, the event that explains why no answer has come yet. 0: nothing is known.
+// SilenceCause returns the trace event that explains why the request has had no response yet, or 0 if unknown.
 func (x *Exchange) Silence() sim.EventID {
 	switch {
 	case x.conn != nil:
@@ -201,8 +202,8 @@ func (x *Exchange) Silence() sim.EventID {
 	return 0
 }
 
-// Silence returns, for the trace, the event that explains why the client's servers have not answered since then. 0:
-// nothing is known.
+// SilenceCause returns the trace event that explains why the transport's server has not responded since the given time,
+// or 0 if unknown.
 func (t *Transport) Silence(since sim.Time) sim.EventID {
 	if h := &t.first; h.current != nil {
 		return h.current.conn.Silence(since)
@@ -212,7 +213,7 @@ func (t *Transport) Silence(since sim.Time) sim.EventID {
 	return 0
 }
 
-// silence returns the event that explains why a dial gets no answer.
+// silenceCause returns the trace event that explains why the dial has had no response.
 func (d *dialing) silence() sim.EventID {
 	if d.attempt != nil {
 		return d.attempt.silence()
@@ -230,7 +231,7 @@ func (d *dialing) silence() sim.EventID {
 	return cmp.Or(b.by, d.dropped)
 }
 
-// refusal returns the event that explains why no process listens on a port of the machine.
+// refusalCause returns the trace event that explains why no process is listening on the given port.
 func (m *Machine) refusal(port int) sim.EventID {
 	return cmp.Or(m.closed[port], m.off.by, m.startedBy)
 }

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// Certificate is what matters of an X.509 certificate here: whose it is, who signed it, and when it is valid.
+// Certificate is a simplified X.509 certificate: its subject, issuer and validity period.
 type Certificate struct {
 	Subject, Issuer string
-	NotBefore       time.Time // zero: since ever
-	NotAfter        time.Time // zero: for ever
+	NotBefore       time.Time // zero means no start date
+	NotAfter        time.Time // zero means the certificate never expires
 }
 
 const (
@@ -24,7 +24,7 @@ const (
 	notAfter         = "Not After: "
 )
 
-// PEM returns the certificate's file. Where a real one has its signed data it says in plain words what matters.
+// PEM returns the contents of the certificate file. In place of signed data, the file lists the fields as plain text.
 func (c Certificate) PEM() []byte {
 	end := ""
 	if !c.NotBefore.IsZero() {
@@ -37,12 +37,12 @@ func (c Certificate) PEM() []byte {
 		end, c.Subject)
 }
 
-// Expired reports whether the end of the certificate is past.
+// Expired reports whether the certificate has expired at the given time.
 func (c Certificate) Expired(now time.Time) bool {
 	return !c.NotAfter.IsZero() && now.After(c.NotAfter)
 }
 
-// Check returns the error of crypto/x509 for a certificate that is not valid at a time, and nil for one that is.
+// Check returns crypto/x509's error if the certificate is not valid at the given time, and nil otherwise.
 func (c Certificate) Check(now time.Time) error {
 	side, limit := "before", c.NotBefore
 	if c.Expired(now) {
@@ -54,15 +54,15 @@ func (c Certificate) Check(now time.Time) error {
 		now.UTC().Format(time.RFC3339), side, limit.UTC().Format(time.RFC3339))
 }
 
-// PrivateKey returns the file of a certificate's key.
+// PrivateKey returns the contents of the key file for a certificate with the given subject.
 func PrivateKey(subject string) []byte {
 	return fmt.Appendf(nil, "-----BEGIN RSA PRIVATE KEY-----\nCN=%s\n-----END RSA PRIVATE KEY-----\n", subject)
 }
 
-// ErrNoCertificate is what reading a file that holds no certificate returns, in the words of crypto/tls.
+// ErrNoCertificate is returned for a file that contains no certificate. The text is that of crypto/tls.
 var ErrNoCertificate = errors.New("tls: failed to find any PEM data in certificate input")
 
-// ParseCertificate reads a certificate's file. Errors: ErrNoCertificate.
+// ParseCertificate parses a certificate file. It returns ErrNoCertificate if the file contains none.
 func ParseCertificate(file []byte) (c Certificate, err error) {
 	text := string(file)
 	if !strings.Contains(text, certificateBegin) {
@@ -74,10 +74,10 @@ func ParseCertificate(file []byte) (c Certificate, err error) {
 			c.Issuer = issuer
 		}
 		if begin, found := strings.CutPrefix(line, notBefore); found {
-			c.NotBefore, _ = time.Parse(time.RFC3339, begin) // a date that cannot be read is ignored
+			c.NotBefore, _ = time.Parse(time.RFC3339, begin) // an invalid date is ignored
 		}
 		if end, found := strings.CutPrefix(line, notAfter); found {
-			c.NotAfter, _ = time.Parse(time.RFC3339, end) // one that somebody has spoilt is none
+			c.NotAfter, _ = time.Parse(time.RFC3339, end) // an invalid date is ignored
 		}
 		if subject, found := strings.CutPrefix(line, "Subject: CN="); found {
 			c.Subject = subject
@@ -86,21 +86,22 @@ func ParseCertificate(file []byte) (c Certificate, err error) {
 	return c, nil
 }
 
-// Models requests for certificates (PKCS #10, RFC 2986), as openssl req makes them. Leaves out: everything but the
+// Models certificate signing requests (PKCS #10, RFC 2986) as created by openssl req. Leaves out: all fields except the
 // subject.
 
 const requestBegin = "-----BEGIN CERTIFICATE REQUEST-----\n"
 
-// Request returns the file that asks for a certificate with a subject, as in Certificate.
+// CertificateRequest returns the contents of a CSR file. subject has the same format as Certificate.Subject.
 func Request(subject string) []byte {
 	return []byte(requestBegin + "Subject: CN=" + subject + "\n-----END CERTIFICATE REQUEST-----\n")
 }
 
-// ErrNoRequest is what a file says that asks for no certificate (client-go util/certificate/csr ParseCSR, v0.36).
+// ErrNoRequest is returned for a file that contains no certificate signing request (client-go util/certificate/csr
+// ParseCSR, v0.36).
 var ErrNoRequest = errors.New("PEM block type must be CERTIFICATE REQUEST")
 
-// ParseRequest returns the subject that a file asks a certificate for: one of Request, or one of the real openssl.
-// Errors: ErrNoRequest, or what is wrong with it.
+// ParseCertificateRequest returns the subject of a CSR created by CertificateRequest or by the real openssl. It returns
+// ErrNoRequest if the file contains no CSR, or a parse error if the CSR is malformed.
 func ParseRequest(file []byte) (subject string, err error) {
 	text := string(file)
 	if _, rest, plain := strings.Cut(text, requestBegin+"Subject: CN="); plain {
@@ -129,12 +130,13 @@ func ParseRequest(file []byte) (subject string, err error) {
 	return Subject(name.CommonName, name.Organization), nil
 }
 
-// Subject returns the subject of somebody who belongs to organisations, which are his groups.
+// Subject returns the certificate subject for a user name and organizations, which Kubernetes treats as the user's
+// groups.
 func Subject(name string, organisations []string) string {
 	return strings.Join(append([]string{name}, organisations...), ", O=")
 }
 
-// Owner returns the name in a certificate's subject, and the organisations there.
+// Owner returns the common name and organizations in the certificate's subject.
 func (c Certificate) Owner() (name string, organisations []string) {
 	parts := strings.Split(c.Subject, ", ")
 	for _, part := range parts[1:] {

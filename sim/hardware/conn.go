@@ -9,7 +9,7 @@ import (
 	"ksim/sim"
 )
 
-// What a connection can meet. Texts are those that Go's net package gives on Linux.
+// Connection errors. The texts match those of Go's net package on Linux.
 var (
 	ErrRefused        = errors.New("connect: connection refused")
 	ErrUnreachable    = errors.New("connect: no route to host")
@@ -30,7 +30,8 @@ type Listener struct {
 	accept  func(*Conn)
 }
 
-// Listen opens a port; accept is called in the process's scope for each connection. Errors: ErrAddressInUse.
+// Listen starts listening on a port and calls accept in the process's scope for each connection. It returns
+// ErrAddressInUse if the port is taken.
 func (p *Process) Listen(port int, accept func(*Conn)) (*Listener, error) {
 	if !p.alive {
 		return nil, ErrClosed
@@ -43,16 +44,16 @@ func (p *Process) Listen(port int, accept func(*Conn)) (*Listener, error) {
 	return l, nil
 }
 
-// Listening returns who listens on the ports of the machine.
+// Listening returns the machine's listening processes, keyed by port.
 func (m *Machine) Listening() map[int]*Process {
 	by := map[int]*Process{}
-	for port, l := range m.listeners { // any order: fills a map
+	for port, l := range m.listeners { // any order: the loop only fills a map
 		by[port] = l.process
 	}
 	return by
 }
 
-// Close stops listening; connections that were accepted stay.
+// Close stops listening. Connections that were already accepted stay open.
 func (l *Listener) Close() {
 	if m := l.process.machine; m.listeners[l.port] == l {
 		delete(m.listeners, l.port)
@@ -63,39 +64,40 @@ func (l *Listener) Close() {
 	}
 }
 
-// Conn is one end of a connection: reliable and ordered. Messages are shared, not copied: a sender gives them away.
+// Conn is one end of a reliable, ordered connection. Messages are not copied, so a sender must not modify a message
+// after sending it.
 type Conn struct {
-	// What every packet touches comes first: in a large cluster a connection's memory is in no cache when it comes.
+	// The fields used for every packet come first, because in a large cluster a Conn is rarely in the CPU cache when a
+	// packet arrives.
 	peer     *Conn
 	net      *network
-	scope    *sim.Scope // of owner
-	receiver receiver   // of messages; nil: nobody yet
-	next     *Conn      // what it gets is sent on to; nil: it is no proxy's
-	arrival  sim.Time   // of the last message on its way to this end: later ones do not overtake it
-	staged   sim.Time   // of the last of them that stops at this end
+	scope    *sim.Scope // the owner's scope
+	receiver receiver   // handles incoming frames; nil until one is set
+	next     *Conn      // the connection that a proxy forwards incoming frames to; nil if not proxied
+	arrival  sim.Time   // arrival time of the last message in flight to this end; later messages cannot overtake it
+	staged   sim.Time   // arrival time of the last in-flight message that is delivered here rather than forwarded directly
 	received sim.Time
-	latency  time.Duration // to the peer, without jitter and faults
+	latency  time.Duration // one-way latency to the peer, without jitter or faults
 	closed   bool
 	local    bool // the peer is on the same machine
 
 	owner    *Sockets
-	place    int // in the owner's list
+	place    int // index in owner.conns
 	machine  *Machine
-	boot     int // of the machine that this end lives on
+	boot     int // the machine's boot count when the connection was made
 	remote   string
-	source   string // the address of the pod at the other end; "": it is no pod
+	source   string // IP address of the pod at the other end; "" if the peer is not a pod
 	onClose  func(error)
-	early    []frame // came before there was a receiver
+	early    []frame // frames that arrived before a receiver was set
 	err      error
-	pinger   resting      // see Rest
-	unheard  *unheard     // nil: what is sent is acknowledged
-	stall    *stall       // nil: no cut is in the way
-	floating *floatingEnd // nil: the address that was dialled stays where it is
+	pinger   resting      // the pinger to resume when the connection may fail; see Quiesce
+	unheard  *unheard     // nil unless sent data is unacknowledged
+	stall    *stall       // nil unless a partition is blocking the connection
+	floating *floatingEnd // nil unless the dialed address is a floating IP
 }
 
-// frame is what travels on a connection: what a Transport and a Server say to each other, as HTTP/2 does with many
-// requests and streams on one connection; any other message; or the end. It travels by value, so a packet costs no
-// memory of its own.
+// frame is the unit sent over a connection: an HTTP/2-style frame between a Transport and a Server, a plain message, or
+// the end of the connection. Frames are passed by value, so sending one does not allocate.
 type frame struct {
 	kind    frameKind
 	id      uint32
@@ -106,19 +108,19 @@ type frame struct {
 type frameKind uint8
 
 const (
-	plain     frameKind = iota // any message
-	fin                        // the end that sent it is closed
-	reset                      // it was cut off
-	request                    // from the client
-	cancelled                  // from the client: RST_STREAM
-	message                    // from the server: one of several
-	reply                      // from the server: the last
+	plain     frameKind = iota // a plain message sent with Conn.Send
+	fin                        // the sender closed the connection
+	reset                      // the connection was reset
+	request                    // a new request from the client
+	cancelled                  // the client canceled a request (RST_STREAM)
+	message                    // one message of a stream
+	reply                      // the server's final response to a request
 	ping
 	pong
-	goAway // from the server: no new requests on this connection
+	goAway // the server accepts no new requests on this connection
 )
 
-// delivery is a packet on its way. It is recycled.
+// delivery is a packet in flight. Deliveries are recycled.
 type delivery struct {
 	net   *network
 	to    *Conn
@@ -126,12 +128,12 @@ type delivery struct {
 	next  *delivery
 }
 
-// connect makes the two ends of a connection.
+// connect creates both ends of a connection.
 func connect(client, server *Sockets, addr string) (local, remote *Conn) {
 	net := &client.machine.dc.net
 	now := net.dc.kernel.Now()
 	latency := net.latency(client.machine, server.machine)
-	ends := new([2]Conn) // side by side: a packet touches both
+	ends := new([2]Conn) // allocate both ends together, since every packet touches both
 	local, remote = &ends[0], &ends[1]
 	*local = Conn{owner: client, machine: client.machine, scope: client.scope, boot: client.machine.boots,
 		remote: addr, received: now, net: net, latency: latency}
@@ -145,7 +147,7 @@ func connect(client, server *Sockets, addr string) (local, remote *Conn) {
 	return local, remote
 }
 
-// Remote names the other end: the dialled address, or the machine that dialled.
+// Remote identifies the other end: the dialed address for a client, or the client's machine name for a server.
 func (c *Conn) Remote() string { return c.remote }
 
 // RemoteIP returns the address of the pod or the machine at the other end.
@@ -154,19 +156,19 @@ func (c *Conn) RemoteIP() string { return cmp.Or(c.source, c.peer.machine.ip) }
 // Closed reports whether this end is closed.
 func (c *Conn) Closed() bool { return c.closed }
 
-// receiver gets what arrives at an end of a connection.
+// receiver handles the frames that arrive at one end of a connection.
 type receiver interface{ receive(in frame) }
 
 type receiverFunc func(any)
 
 func (fn receiverFunc) receive(in frame) { fn(in.payload) }
 
-// forwarder is an end that sends on what it gets.
+// forwarder is a receiver that sends every frame on another connection.
 type forwarder Conn
 
 func (f *forwarder) receive(in frame) { (*Conn)(f).send(in) }
 
-// deliverTo sets who gets what arrives; what came before is given to it at once.
+// deliverTo sets the receiver for incoming frames and immediately passes it any buffered frames.
 func (c *Conn) deliverTo(r receiver) {
 	c.receiver = r
 	early := c.early
@@ -176,17 +178,17 @@ func (c *Conn) deliverTo(r receiver) {
 	}
 }
 
-// OnMessage sets who gets what arrives; what came before is given to fn at once.
+// OnMessage sets the callback for incoming messages and immediately passes it any buffered messages.
 func (c *Conn) OnMessage(fn func(any)) { c.deliverTo(receiverFunc(fn)) }
 
-// Forward has what arrives, and what came before, sent on to another connection.
+// Forward relays all incoming frames, including buffered ones, to another connection.
 func (c *Conn) Forward(to *Conn) {
 	c.next = to
 	c.deliverTo((*forwarder)(to))
 }
 
-// OnClose sets who is told that the connection has ended, unless this end closed it: ErrClosed or ErrReset. If it has
-// ended already fn is called at once.
+// OnClose sets the callback that runs when the connection ends for any reason other than being closed from this end,
+// typically with ErrClosed or ErrReset. If the connection has already ended, fn is scheduled immediately.
 func (c *Conn) OnClose(fn func(error)) {
 	c.onClose = fn
 	if c.closed && c.err != nil {
@@ -194,15 +196,16 @@ func (c *Conn) OnClose(fn func(error)) {
 	}
 }
 
-// Unacknowledged reports whether the machine at the other end would not acknowledge what is sent now, or has not yet
-// what was: the way there or back is cut, or it is off or frozen.
+// Unacknowledged reports whether sent data is, or would be, left unacknowledged because the network is cut in either
+// direction or the peer machine is off or frozen.
 func (c *Conn) Unacknowledged() bool { return c.stall != nil || !c.peer.machine.answers() }
 
-// Send sends a message. What a cut holds up flows when it heals. Sending on a closed end does nothing.
+// Send sends a message. Messages blocked by a partition are delivered when it heals. Sending on a closed connection
+// does nothing.
 func (c *Conn) Send(msg any) { c.send(frame{payload: msg}) }
 
-// SendIdle stands for sending a message that tells the other end nothing new. It takes its time on the way, on which
-// nothing overtakes it, but nobody is woken for it; Received does not count it.
+// SendIdle simulates sending a message that has no effect on the receiver. Later messages cannot overtake it, but it
+// schedules no event and does not update Received.
 func (c *Conn) SendIdle() {
 	if !c.closed && !c.peer.closed && (c.net.cuts == 0 || !c.stalls()) {
 		c.onItsWay()
@@ -215,7 +218,7 @@ func (c *Conn) send(out frame) {
 	}
 }
 
-// Close ends the connection from this side: what was sent still arrives, then the peer sees ErrClosed.
+// Close closes the connection from this end. Messages already sent are delivered, and then the peer sees ErrClosed.
 func (c *Conn) Close() {
 	if c.closed {
 		return
@@ -225,7 +228,7 @@ func (c *Conn) Close() {
 	c.detach()
 }
 
-// Abort ends the connection with a reset: the peer sees ErrReset one latency later.
+// Abort resets the connection. The peer sees ErrReset after the one-way latency.
 func (c *Conn) Abort() {
 	if c.closed {
 		return
@@ -235,7 +238,7 @@ func (c *Conn) Abort() {
 	c.detach()
 }
 
-// shut marks the end closed. What is on its way through a proxy at either end of the connection may not get there.
+// markClosed marks this end closed. Frames in flight through a proxy at either end may no longer be delivered.
 func (c *Conn) shut() {
 	if c.next != nil || c.peer.next != nil {
 		c.net.settle()
@@ -247,7 +250,8 @@ func (c *Conn) shut() {
 	c.closed = true
 }
 
-// abandon is what becomes of the end of an owner that has ended: its kernel resets it, if the machine still runs.
+// abandon handles the death of the connection's owner. If the machine is still running, its kernel resets the
+// connection.
 func (c *Conn) abandon() {
 	if c.closed {
 		return
@@ -258,10 +262,10 @@ func (c *Conn) abandon() {
 	}
 }
 
-// powered reports whether the machine has run since the connection was made.
+// powered reports whether the machine has stayed on since the connection was made.
 func (c *Conn) powered() bool { return c.machine.up && c.machine.boots == c.boot }
 
-// transmit puts a packet on the wire.
+// transmit sends a frame over the network.
 func (c *Conn) transmit(out frame) {
 	net, peer := c.net, c.peer
 	if net.cuts > 0 && c.stalls() {
@@ -295,7 +299,7 @@ func (c *Conn) transmit(out frame) {
 	peer.scope.AtRun(peer.arrival, "packet", d)
 }
 
-// onItsWay puts off the peer's next arrival until that of a packet sent now.
+// advanceArrival moves the peer's lastArrival forward to the arrival time of a packet sent now.
 func (c *Conn) onItsWay() {
 	takes := c.latency
 	if !c.local {
@@ -329,7 +333,7 @@ func (d *delivery) Run() {
 	}
 }
 
-// fail ends this end because of what came from outside.
+// fail closes this end because of a remote close or a network error, and calls the OnClose callback.
 func (c *Conn) fail(err error) {
 	if c.closed {
 		return
@@ -343,21 +347,21 @@ func (c *Conn) fail(err error) {
 	}
 }
 
-// attach puts an end on the list of its owner.
+// attach adds c to the owner's list of connections.
 func (s *Sockets) attach(c *Conn) {
 	c.place = len(s.ends)
 	s.ends = append(s.ends, c)
 }
 
-// detach takes a closed end out of its owner's list, and drops its callbacks: the other end may live on for days, and
-// would keep all the memory of this end's owner through them.
+// detach removes a closed connection from its owner's list and drops its callbacks. The other end may live on for days,
+// and would otherwise keep the owner's memory alive through them.
 func (c *Conn) detach() {
 	c.receiver = nil
 	c.onClose = nil
 	c.pinger = resting{}
 	ends := c.owner.ends
 	last := len(ends) - 1
-	if c.place > last || ends[c.place] != c { // the owner has ended
+	if c.place > last || ends[c.place] != c { // the owner has already exited
 		return
 	}
 	ends[c.place] = ends[last]

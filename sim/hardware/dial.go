@@ -11,10 +11,11 @@ import (
 	"ksim/sim"
 )
 
-// Dial connects to "machine:port"; done is called once in the process's scope. A dial takes a round trip. It is refused
-// when the machine is up and nobody listens; in silence the SYN is repeated after 1, 1, 1, 1, 1, 2, 4, 8 ... s
-// (Linux 6.5 and later: net.ipv4.tcp_syn_linear_timeouts 4) until within has passed: ErrDialTimeout, or 131 s:
-// ErrNoAnswer. So is it when nobody has the address, unless that lies behind a machine (Route): ErrUnreachable.
+// Dial connects to "machine:port" and calls done once in the process's scope. A dial takes one round trip. It is
+// refused if the machine is up and nothing is listening. If there is no response, the SYN is retransmitted after 1, 1,
+// 1, 1, 1, 2, 4, 8 ... s (Linux 6.5 and later: net.ipv4.tcp_syn_linear_timeouts 4) until the timeout expires
+// (ErrDialTimeout) or 131 s have passed (ErrConnectTimedOut). Dialing an unassigned address also gets no response,
+// unless the address is in a subnet routed to a machine (see Route), which gives ErrUnreachable.
 func (p *Process) Dial(addr string, within time.Duration, done func(*Conn, error)) (cancel func()) {
 	return p.dial(addr, within, nil, done).cancel
 }
@@ -52,29 +53,30 @@ func isLoopback(host string) bool {
 	return host == "" || host == "127.0.0.1" || host == "localhost" || host == "::1"
 }
 
+// pendingDial is the state of a connection attempt in progress.
 type dialing struct {
 	process  *Process
-	addr     string     // as dialled
-	ip       string     // of it
-	udp      *Datagrams // nil: it is a connection
+	addr     string     // the address as passed to Dial
+	ip       string     // the IP address that addr resolved to
+	udp      *Datagrams // the UDP socket; nil for a TCP connection
 	port     int
-	to       *Machine  // where its packets go; nil: nowhere
-	floating *floating // the address, if it moves between machines
-	behind   string    // the address behind that machine; "": its own
+	to       *Machine  // the machine that packets are sent to; nil if they go nowhere
+	floating *floating // set if the destination is a floating IP
+	behind   string    // the pod IP routed through the destination machine; "" for the machine's own address
 	toPort   int
-	passedOn bool        // the machine that it first went to has sent it on
-	dropped  sim.EventID // why the last SYN was dropped: by the filter, by a Steering, or for lack of a pod
-	attempt  *dialing    // of a name with a Record: the dial of its current address
+	passedOn bool        // the first destination machine has already forwarded the connection
+	dropped  sim.EventID // why the last SYN was dropped: by the packet filter, by a Steering, or because the pod is gone
+	attempt  *dialing    // for a name with DNS records, the dial of the address currently being tried
 	attempts int
-	accepted bool // a SYN has got through
+	accepted bool // a SYN has reached a listener
 	began    sim.Time
 	deadline sim.Timer
 	retry    sim.Timer
 	done     func(*Conn, error)
 }
 
-// find sets where the packets go: the address is looked up, and translated if nobody has it. The translation stays for
-// all SYNs of the connection.
+// resolveDestination determines where packets go. It resolves the address and applies NAT if no machine owns it. The
+// translation is reused for every SYN of the connection.
 func (d *dialing) find() error {
 	m := d.process.machine
 	host, port, err := SplitAddress(d.addr)
@@ -117,9 +119,9 @@ func (d *dialing) find() error {
 	return d.aim(host + ":" + strconv.Itoa(port))
 }
 
-// aim has the packets go to an address, whoever has it.
+// setDestination directs packets to the machine that owns or routes the given address.
 func (d *dialing) aim(address string) error {
-	host, port, _ := SplitAddress(address) // cannot fail: a rule's, or put together here
+	host, port, _ := SplitAddress(address) // cannot fail: the address comes from a NAT rule or was built by the caller
 	dc := d.process.machine.dc
 	d.toPort, d.behind = port, ""
 	d.to = dc.byName[host]
@@ -159,7 +161,7 @@ func (d *dialing) finish(c *Conn, err error) {
 	done(c, err)
 }
 
-// syn sends one SYN. The network carries it, so neither end's freezing or death holds it up.
+// sendSYN sends one SYN. Delivery runs in the root scope, so it is not held up if either end freezes or dies.
 func (d *dialing) syn() {
 	p := d.process
 	if d.floating != nil {
@@ -174,7 +176,7 @@ func (d *dialing) syn() {
 		}
 		return
 	}
-	wait := time.Second // linear time-outs, then doubling
+	wait := time.Second // linear timeouts first, then exponential backoff
 	if d.attempts >= 5 {
 		wait = time.Second << min(d.attempts-4, 7)
 	}
@@ -198,7 +200,7 @@ func (d *dialing) syn() {
 	net.dc.kernel.Root().After(net.delay(from, to), "SYN", d.arrive)
 }
 
-// ask has the machine ask every second who has the address, until somebody answers or it gives up.
+// retryARP repeats the ARP request for the address every second, until it is answered or times out.
 func (d *dialing) ask() {
 	if d.process.Kernel().Now().Sub(d.began) >= arpTime {
 		d.finish(nil, d.error(ErrUnreachable))
@@ -207,7 +209,7 @@ func (d *dialing) ask() {
 	d.retry = d.process.scope.After(time.Second, "ARP", d.syn)
 }
 
-// arrive is what the SYN meets at the machine.
+// onSYNArrival handles a SYN that has reached the destination machine.
 func (d *dialing) arrive() {
 	p, to := d.process, d.to
 	net, from := &to.dc.net, p.machine
@@ -254,7 +256,7 @@ func (d *dialing) arrive() {
 		}
 	})
 	p.scope.After(back, "connected", func() {
-		if d.done == nil { // the dialler has given up
+		if d.done == nil { // the dial was canceled or timed out
 			local.Close()
 			return
 		}
@@ -263,7 +265,7 @@ func (d *dialing) arrive() {
 	d.retry.Stop()
 }
 
-// filtered reports whether the filter of the pods' network drops the SYN.
+// filtered reports whether the pod network's filter drops the SYN.
 func (d *dialing) filtered() bool {
 	if d.behind == "" && d.process.Source == "" {
 		return false
@@ -273,8 +275,9 @@ func (d *dialing) filtered() bool {
 	return !passes
 }
 
-// sentOn does what the packet filter of the machine says, and reports whether it says anything. From then on the
-// connection goes straight to its new end. Leaves out: that its packets pass this machine all its life.
+// applyInboundRules applies the destination machine's inbound packet filter and reports whether a rule matched. A
+// forwarded connection then goes directly to its new destination, although real packets would keep passing through this
+// machine.
 func (d *dialing) sentOn() bool {
 	from := d.to
 	to, verdict := from.arriving(d.toPort)
@@ -295,11 +298,11 @@ func (d *dialing) sentOn() bool {
 	return verdict != Passed
 }
 
-// unresolved has the dialler told that nobody has the address, once the machine has given up to ask for it.
+// failAfterARP fails the dial with ErrUnreachable once the destination machine's ARP requests for the pod IP time out.
 func (d *dialing) unresolved() {
 	p, to := d.process, d.to
 	net := &to.dc.net
-	if to.off.by > net.dc.kernel.Cause() { // the machine was off after the rule that leads here was made
+	if to.off.by > net.dc.kernel.Cause() { // the machine lost power after the NAT rule pointing here was created
 		d.dropped = to.off.by
 		net.dc.kernel.Because(d.dropped)
 	}
@@ -311,24 +314,25 @@ func (d *dialing) unresolved() {
 	})
 }
 
-// UDP is added to the number of a port that a Subnet is asked for, if a datagram is for it.
+// UDP is a flag that is added to the port number passed to a Subnet to indicate a UDP port.
 const UDP = 1 << 16
 
-// Datagrams is a connected UDP socket. The kernel tracks it as one flow: all its datagrams to a Service go to the same
-// endpoint, until kube-proxy removes that endpoint and deletes the flow (pkg/proxy/conntrack/cleanup.go, v1.36).
+// UDPSocket is a connected UDP socket. Conntrack treats it as one flow, so all of its datagrams to a Service go to the
+// same endpoint until kube-proxy removes that endpoint and deletes the flow (pkg/proxy/conntrack/cleanup.go, v1.36).
 type Datagrams struct {
 	Process  *Process
 	Address  string
-	endpoint string // where the flow leads; "": there is no flow yet
+	endpoint string // the flow's endpoint; "" if there is no flow yet
 }
 
-// TranslateUDP sets the packet filter for datagrams; flow is where the socket's last one went, "" for its first.
+// TranslateUDP sets the machine's packet filter for UDP. flow is the destination of the socket's previous datagram, or
+// "" for its first.
 func (m *Machine) TranslateUDP(fn func(host string, port int, flow string) (to string, verdict Verdict)) {
 	m.translateUDP = fn
 }
 
-// Ask sends one datagram, which is never repeated, and waits until a server answers it. Errors: ErrRefused if the port
-// is closed, ErrDialTimeout.
+// RoundTrip sends one datagram, without retries, and waits for a reply. It returns ErrRefused if the port is closed and
+// ErrDialTimeout if no reply arrives.
 func (s *Datagrams) Ask(proc *sim.Proc, within time.Duration) error {
 	answered, until := sim.NewFuture[*Conn](), proc.Now().Add(within)
 	s.Process.Protocol = "UDP"
@@ -337,7 +341,7 @@ func (s *Datagrams) Ask(proc *sim.Proc, within time.Duration) error {
 	switch {
 	case err == nil:
 		conn.Close()
-	case !errors.Is(err, ErrRefused): // the socket is not told that a host is unreachable
+	case !errors.Is(err, ErrRefused): // a UDP socket is not notified that a host is unreachable
 		proc.Sleep(max(until.Sub(proc.Now()), 0))
 		return ErrDialTimeout
 	}

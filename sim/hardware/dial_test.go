@@ -11,7 +11,7 @@ import (
 	"ksim/sim"
 )
 
-// podRig is two machines, the pods of the second one, and what dials of the first have met.
+// podFixture has two machines: a client on the first and pods on the second.
 type podRig struct {
 	t       *testing.T
 	k       *sim.Kernel
@@ -48,7 +48,7 @@ func newPodRig(t *testing.T) *podRig {
 	return r
 }
 
-// ask sends a request and returns the answer, how long it took, and the error.
+// request sends a request and returns the response, the elapsed time and any error.
 func (r *podRig) ask(addr, request string, within time.Duration) (resp any, took time.Duration, err error) {
 	began, ended := r.k.Now(), sim.Time(-1)
 	t := NewTransport(r.client, TransportConfig{DialTimeout: within})

@@ -8,7 +8,7 @@ import (
 	"ksim/sim"
 )
 
-// Special is a file that holds no data of its own.
+// SpecialFile is the content of a device or socket file, which holds no data.
 type Special string
 
 // The kinds of special files.
@@ -18,20 +18,20 @@ const (
 	SocketFile  Special = "socket"
 )
 
-// Size is that of a special file.
+// Size returns 0, since a special file holds no data.
 func (Special) Size() int64 { return 0 }
 
-// MakeDir makes a directory and those above it. Directories with files in them need not be made.
+// MakeDir creates a directory and its parents. Directories that contain files exist implicitly.
 func (d *Disk) MakeDir(dir string) {
 	for dir = path.Clean(dir); dir != "/" && dir != "."; dir = path.Dir(dir) {
 		d.dirs[dir] = true
 	}
 }
 
-// emptied keeps the directory that something was removed from.
+// keepParentDir ensures that the parent directory of a removed path continues to exist.
 func (d *Disk) emptied(removed string) { d.MakeDir(path.Dir(removed)) }
 
-// IsDir reports whether path is a directory: something lies in it, it was made, or it was emptied.
+// IsDir reports whether path is a directory, either because it contains something or because it was created or emptied.
 func (d *Disk) IsDir(path string) bool {
 	if path == "/" || d.dirs[path] {
 		return true
@@ -39,7 +39,7 @@ func (d *Disk) IsDir(path string) bool {
 	return len(d.List(path)) > 0 || len(d.logPaths(path)) > 0 && d.logs[path] == nil || len(d.dirsBelow(path)) > 0
 }
 
-// Entries returns the names of what lies in a directory, sorted.
+// Entries returns the sorted names of a directory's entries.
 func (d *Disk) Entries(dir string) []string {
 	prefix := strings.TrimSuffix(dir, "/") + "/"
 	var names []string
@@ -53,11 +53,11 @@ func (d *Disk) Entries(dir string) []string {
 	return slices.Compact(names)
 }
 
-// dirsBelow returns the made and emptied directories below dir, sorted.
+// dirsBelow returns the explicitly recorded directories under dir, sorted.
 func (d *Disk) dirsBelow(dir string) []string {
 	prefix := strings.TrimSuffix(dir, "/") + "/"
 	var below []string
-	for p := range d.dirs { // any order: sorted below
+	for p := range d.dirs { // any order: the result is sorted afterward
 		if strings.HasPrefix(p, prefix) {
 			below = append(below, p)
 		}
@@ -66,7 +66,7 @@ func (d *Disk) dirsBelow(dir string) []string {
 	return below
 }
 
-// removeDirs forgets a directory and those below it; it reports whether there was one. What held it stays.
+// removeDirs removes a directory and its subdirectories, and reports whether any existed. The parent directory is kept.
 func (d *Disk) removeDirs(dir string) bool {
 	found := d.dirs[dir]
 	delete(d.dirs, dir)
@@ -90,7 +90,8 @@ func (d *Disk) renameDirs(from, to string) bool {
 	return len(moved) > 0
 }
 
-// Modified returns when a file was last written, and the latest of what lies in a directory; 0 for neither.
+// Modified returns when a file was last written. For a directory it returns the latest time of any file under it. It
+// returns 0 if there is no such file.
 func (d *Disk) Modified(path string) sim.Time {
 	if f := d.files[path]; f != nil {
 		return f.at
@@ -102,7 +103,8 @@ func (d *Disk) Modified(path string) sim.Time {
 	return latest
 }
 
-// CopyDir copies everything below a directory of a disk, logs included. Errors: ErrNoSpace.
+// CopyDir recursively copies the directory from on source, including logs, to the directory to on d. It returns
+// ErrNoSpace if d is full.
 func (d *Disk) CopyDir(source *Disk, from, to string) error {
 	if d.full {
 		return ErrNoSpace
@@ -127,12 +129,12 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 	return nil
 }
 
-// SetExecutable lets a file be executed, or no longer; other files and directories have no such mode.
+// SetExecutable sets or clears a file's executable bit. It does nothing for logs and directories.
 func (d *Disk) SetExecutable(path string, may bool) {
 	if f := d.files[path]; f != nil {
 		f.runs = may
 	}
 }
 
-// Executable reports whether there is a file that may be executed.
+// Executable reports whether path is an executable file.
 func (d *Disk) Executable(path string) bool { return d.files[path] != nil && d.files[path].runs }

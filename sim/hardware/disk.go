@@ -10,23 +10,23 @@ import (
 	"ksim/sim"
 )
 
-// ErrNoSpace is what a write to a full disk returns.
+// ErrNoSpace is returned by a write to a full disk.
 var ErrNoSpace = errors.New("no space left on device")
 
-// ErrIsDir is what a write to the root directory returns.
+// ErrIsDir is returned by a write to the root directory.
 var ErrIsDir = errors.New("is a directory")
 
-// ErrNotExist is what reading a file that is not there returns.
+// ErrNotExist is returned when a file does not exist.
 var ErrNotExist = errors.New("no such file or directory")
 
-// Content is what a file holds; it is immutable. Files that only programs of the simulation read may hold something
-// other than Bytes: a snapshot, a database.
+// Content is the immutable content of a file. Files that only simulated programs read, such as snapshots and databases,
+// may use types other than Bytes.
 type Content interface{ Size() int64 }
 
-// Live is the content of a file that a running program goes on writing, put together only when somebody reads it.
+// LiveContent is the content of a file that a running program keeps writing. It is built only when the file is read.
 type Live interface {
 	Content
-	Now() Content // what the file holds at this moment
+	Now() Content // returns the file's current content
 }
 
 // Bytes is the content of an ordinary file.
@@ -35,8 +35,8 @@ type Bytes []byte
 // Size returns the length in bytes.
 func (b Bytes) Size() int64 { return int64(len(b)) }
 
-// Rendered is an ordinary file whose text is put together when somebody first reads it. Of is what the text says, for
-// whoever would only take it apart again; it must not change.
+// LazyText is the content of an ordinary file whose text is generated on first read. Value is the structured form of
+// the text, which lets readers skip parsing; it must not be modified.
 type Rendered struct {
 	Of   any
 	Text func() []byte
@@ -53,23 +53,23 @@ func (r *Rendered) bytes() Bytes {
 	return r.text
 }
 
-// Disk is a machine's disk. What is written is visible at once, and survives a power cut once a program has synced it
-// or Linux has written it back (writeback.go). Syncs are done one after the other.
+// Disk is a machine's disk. Writes are visible immediately, but survive a power loss only after a program has synced
+// them or Linux has written them back (see writeback.go). Syncs are serialized.
 type Disk struct {
 	machine        *Machine
-	fsync          time.Duration // without faults
-	slow           time.Duration // instead of fsync, if > 0
-	tail, slowTail *tail         // of the two
+	fsync          time.Duration // median fsync latency without faults
+	slow           time.Duration // overrides the fsync latency if positive
+	tail, slowTail *tail         // latency tails of the normal and the slow disk
 	full           bool
-	bytes          int64 // that ordinary files take
+	bytes          int64 // total size of ordinary files
 	fullSince      sim.Time
 	fullCause      sim.EventID
 	slowed         loss
-	slowest        time.Duration // what it was slowed to last
+	slowest        time.Duration // worst-case fsync latency during the most recent slowdown
 	files          map[string]*file
-	paths          []string // sorted
+	paths          []string // all file paths, sorted
 	logs           map[string]*Log
-	dirs           map[string]bool // made, or emptied; others are where files lie
+	dirs           map[string]bool // directories that were created or emptied; others exist implicitly through their files
 	busyUntil      sim.Time
 	watches        []*diskWatch
 	free           *fsync
@@ -78,12 +78,12 @@ type Disk struct {
 
 type file struct {
 	content   Content
-	synced    Content // nil: none, the file is empty after a power cut
+	synced    Content // the content that is durable; if nil, the file is empty after a power loss
 	at        sim.Time
 	dirt      dirt
 	writes    uint32
-	runs      bool // its mode lets it be executed
-	installed bool // before the machine first ran
+	runs      bool // the file's executable bit
+	installed bool // the file was created before the machine's first boot
 }
 
 func (f *file) now() Content {
@@ -104,11 +104,11 @@ func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
 		dirs: map[string]bool{}}
 }
 
-// diskSize is what the ordinary files of a disk may take together, in bytes. chosen: more than scripts write, and
-// little enough for the memory of the simulation, in which they lie.
+// diskSize is the total capacity for ordinary files, in bytes. A heuristic: more than scripts write, but small enough
+// to keep in the simulator's memory.
 const diskSize = 128 << 20
 
-// ordinary returns the length of a file's bytes; what only programs of the simulation read takes none.
+// ordinarySize returns the length of Bytes content. Other content types do not count toward diskSize.
 func ordinary(content Content) int64 {
 	if b, ok := content.(Bytes); ok {
 		return int64(len(b))
@@ -116,7 +116,7 @@ func ordinary(content Content) int64 {
 	return 0
 }
 
-// Room returns how many bytes ordinary files may still take.
+// Available returns the number of bytes still available for ordinary files.
 func (d *Disk) Room() int64 {
 	if d.full {
 		return 0
@@ -124,7 +124,7 @@ func (d *Disk) Room() int64 {
 	return diskSize - d.bytes
 }
 
-// Used returns how many bytes all files and logs take.
+// Used returns the total size of all files and logs, in bytes.
 func (d *Disk) Used() (bytes int64) {
 	for _, path := range slices.Concat(d.paths, d.logPaths("")) {
 		bytes += d.Size(path)
@@ -132,10 +132,10 @@ func (d *Disk) Used() (bytes int64) {
 	return bytes
 }
 
-// Write sets a file's content, creating it if needed: it is emptied and written anew. Errors: ErrNoSpace, ErrIsDir.
+// Write truncates and rewrites a file, creating it if needed. It returns ErrNoSpace or ErrIsDir on failure.
 func (d *Disk) Write(path string, content Content) error { return d.write(path, content, anew) }
 
-// Append is Write for a content that is what the file holds, and more.
+// Append is like Write, but treats the write as an append. content is the whole file, including its previous content.
 func (d *Disk) Append(path string, content Content) error { return d.write(path, content, appended) }
 
 func (d *Disk) write(path string, content Content, how writing) error {
@@ -171,7 +171,7 @@ func (d *Disk) write(path string, content Content, how writing) error {
 	return nil
 }
 
-// place gives a name to a file, or takes it away from the one that has it if f is nil.
+// setFile links f at path, or unlinks path if f is nil.
 func (d *Disk) place(path string, f *file) {
 	i, there := slices.BinarySearch(d.paths, path)
 	if there {
@@ -190,16 +190,17 @@ func (d *Disk) place(path string, f *file) {
 	}
 }
 
-// WriteFile is Write for bytes.
+// WriteFile is like Write but takes a byte slice.
 func (d *Disk) WriteFile(path string, data []byte) error { return d.Write(path, Bytes(data)) }
 
-// WriteFileSync writes bytes that count as synced at once: what was put there before the story begins.
+// WriteFileSync writes data and makes it durable immediately. It is meant for files that exist before a scenario
+// starts.
 func (d *Disk) WriteFileSync(path string, data []byte) error { return d.WriteSync(path, Bytes(data)) }
 
-// WriteSync is WriteFileSync for any content.
+// WriteSync is like WriteFileSync but takes any Content.
 func (d *Disk) WriteSync(path string, content Content) error { return d.write(path, content, atOnce) }
 
-// Read returns a file's content. Errors: ErrNotExist.
+// Read returns a file's content, or ErrNotExist.
 func (d *Disk) Read(path string) (Content, error) {
 	if f := d.files[path]; f != nil {
 		return f.now(), nil
@@ -207,7 +208,7 @@ func (d *Disk) Read(path string) (Content, error) {
 	return nil, ErrNotExist
 }
 
-// ReadFile returns the bytes of an ordinary file. Errors: ErrNotExist.
+// ReadFile returns the bytes of an ordinary file, or ErrNotExist.
 func (d *Disk) ReadFile(path string) ([]byte, error) {
 	content, err := d.Read(path)
 	if err != nil {
@@ -217,7 +218,7 @@ func (d *Disk) ReadFile(path string) ([]byte, error) {
 	return b, nil
 }
 
-// BytesOf returns the bytes of an ordinary file; ok is false for other contents.
+// BytesOf returns the bytes of an ordinary file; ok is false for other content types.
 func BytesOf(content Content) (data []byte, ok bool) {
 	if r, ok := content.(*Rendered); ok {
 		return r.bytes(), true
@@ -226,7 +227,7 @@ func BytesOf(content Content) (data []byte, ok bool) {
 	return data, ok
 }
 
-// Exists reports whether there is a file or a directory of that path.
+// Exists reports whether a file, log or directory exists at path.
 func (d *Disk) Exists(path string) bool {
 	return d.files[path] != nil || d.logs[path] != nil || d.dirs[path] || len(d.List(path)) > 0
 }
@@ -242,7 +243,7 @@ func (d *Disk) List(dir string) []string {
 	return append([]string(nil), d.paths[i:j]...)
 }
 
-// Remove deletes a file, or everything below a directory, logs included. It reports whether there was anything.
+// Remove deletes a file or a directory tree, including logs. It reports whether anything was removed.
 func (d *Disk) Remove(path string) bool {
 	found := d.removeDirs(path)
 	for _, p := range append(d.List(path), path) {
@@ -265,7 +266,7 @@ func (d *Disk) Remove(path string) bool {
 	return found
 }
 
-// Rename moves a file, or everything below a directory, logs included. Errors: ErrNotExist.
+// Rename moves a file or a directory tree, including logs. It returns ErrNotExist if from does not exist.
 func (d *Disk) Rename(from, to string) error {
 	moved := false
 	for _, p := range append(d.List(from), from) {
@@ -300,7 +301,7 @@ func (d *Disk) Rename(from, to string) error {
 
 func (d *Disk) logPaths(path string) []string {
 	var paths []string
-	for p := range d.logs { // any order: sorted below
+	for p := range d.logs { // any order: the result is sorted afterward
 		if p == path || strings.HasPrefix(p, strings.TrimSuffix(path, "/")+"/") {
 			paths = append(paths, p)
 		}
@@ -309,7 +310,7 @@ func (d *Disk) logPaths(path string) []string {
 	return paths
 }
 
-// speed returns the median and the tail of a sync now.
+// syncLatency returns the current median and tail of the fsync latency.
 func (d *Disk) speed() (time.Duration, *tail) {
 	if d.slow > 0 {
 		return d.slow, d.slowTail
@@ -317,13 +318,13 @@ func (d *Disk) speed() (time.Duration, *tail) {
 	return d.fsync, d.tail
 }
 
-// LongestSync returns how long a sync takes now at most.
+// LongestSync returns the current worst-case fsync latency.
 func (d *Disk) LongestSync() time.Duration {
 	median, tail := d.speed()
 	return median + tail.longest()
 }
 
-// drawSync draws how long one sync takes.
+// drawSync returns a random latency for one fsync.
 func (d *Disk) drawSync() time.Duration {
 	median, tail := d.speed()
 	if tail == nil {
@@ -332,10 +333,11 @@ func (d *Disk) drawSync() time.Duration {
 	return median + tail.draw(d.machine.dc.kernel.Rand("disk/"+d.machine.Name))
 }
 
-// Wait calls done in scope s after the time of one sync. Other syncs neither wait for it nor hold it up.
+// Wait calls done in scope s after the latency of one fsync. It does not queue behind other syncs or delay them.
 func (d *Disk) Wait(s *sim.Scope, done func()) { s.After(d.drawSync(), "fsync", done) }
 
-// SetSlow makes each sync take that long; 0 ends it. With a p99 above it, that time is the median of a long tail.
+// SetSlow sets the disk's fsync latency; 0 restores normal speed. If p99 is greater than fsync, latencies have a long
+// tail with fsync as the median.
 func (d *Disk) SetSlow(fsync, p99 time.Duration) {
 	d.machine.dc.Stir()
 	d.slow, d.slowTail = fsync, newTail(fsync, p99)
@@ -347,7 +349,8 @@ func (d *Disk) SetSlow(fsync, p99 time.Duration) {
 	}
 }
 
-// Slowed returns, for the trace, what made a sync take at least that long at some time since then, 0 if nothing did.
+// SlowCause returns the trace event that raised the fsync latency to atLeast or more at some point since the given
+// time, or 0 if there is none.
 func (d *Disk) Slowed(atLeast time.Duration, since sim.Time) sim.EventID {
 	if d.slowest < atLeast || d.slowed.until < since {
 		return 0
@@ -355,7 +358,7 @@ func (d *Disk) Slowed(atLeast time.Duration, since sim.Time) sim.EventID {
 	return d.slowed.by
 }
 
-// SetFull makes writes fail with ErrNoSpace, or ends that.
+// SetFull sets whether writes fail with ErrNoSpace.
 func (d *Disk) SetFull(full bool) {
 	k := d.machine.dc.kernel
 	d.machine.dc.Stir()
@@ -367,12 +370,12 @@ func (d *Disk) SetFull(full bool) {
 // Full reports whether the disk is full.
 func (d *Disk) Full() bool { return d.full }
 
-// FullSince reports whether the disk is full, since when it is or is not, and why.
+// FullSince reports whether the disk is full, when that last changed, and the trace event that changed it.
 func (d *Disk) FullSince() (full bool, since sim.Time, cause sim.EventID) {
 	return d.full, d.fullSince, d.fullCause
 }
 
-// Lose takes all content away.
+// Wipe erases everything on the disk, simulating its loss.
 func (d *Disk) Lose() {
 	d.machine.dc.Stir()
 	defer clear(d.dirs)
@@ -387,7 +390,7 @@ func (d *Disk) Lose() {
 	d.journal = journal{}
 }
 
-// Watch has fn called in scope s with the path of each file below dir that is written or removed, as inotify does.
+// Watch calls fn in scope s with the path of each file under dir that is written or removed, like inotify.
 func (d *Disk) Watch(dir string, s *sim.Scope, fn func(path string)) (cancel func()) {
 	w := &diskWatch{strings.TrimSuffix(dir, "/") + "/", s, fn}
 	d.watches = append(d.watches, w)
@@ -413,7 +416,7 @@ func (d *Disk) notify(path string) {
 	d.watches = alive
 }
 
-// Size returns how many bytes a file or a log takes.
+// Size returns the size of a file or log in bytes.
 func (d *Disk) Size(path string) int64 {
 	if l := d.logs[path]; l != nil {
 		return l.Allocated
@@ -424,7 +427,7 @@ func (d *Disk) Size(path string) int64 {
 	return 0
 }
 
-// OpenLog returns the log of that path, creating it if needed; its name survives a power cut at once.
+// OpenLog returns the log at path, creating it if needed. The directory entry is durable immediately.
 func (d *Disk) OpenLog(path string) *Log {
 	l := d.logs[path]
 	if l == nil {
@@ -434,5 +437,5 @@ func (d *Disk) OpenLog(path string) *Log {
 	return l
 }
 
-// HasLog reports whether there is a log of that path.
+// HasLog reports whether a log exists at path.
 func (d *Disk) HasLog(path string) bool { return d.logs[path] != nil }

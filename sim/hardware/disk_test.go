@@ -108,8 +108,7 @@ func TestWatchesSeeWritesAndRemovalsBelowTheirDirectory(t *testing.T) {
 	require.True(t, a.Disk().Exists("/tmp/etcd.yaml"))
 }
 
-// TestLogAfterACrashIsAPrefixThatHoldsAllThatWasConfirmed runs a log against a model over random appends, syncs and
-// crashes.
+// TestLogKeepsAllSyncedRecordsAfterCrash compares a log with a reference model under random appends, syncs and crashes.
 func TestLogAfterACrashIsAPrefixThatHoldsAllThatWasConfirmed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := sim.New(rapid.Uint64().Draw(t, "seed"))
@@ -250,7 +249,7 @@ func TestReleasedRecordsAreGoneAndTheirMemoryServesAgain(t *testing.T) {
 	require.Equal(t, []any{"first", "last"}, a.Disk().OpenLog("/wal").Records())
 }
 
-// live is a file that its program goes on writing.
+// fakeLiveContent is a LiveContent whose text the test can change.
 type live struct{ text *string }
 
 func (l live) Now() Content { return Bytes(*l.text) }
@@ -270,7 +269,8 @@ func TestCopiesOfAFileThatIsWrittenKeepWhatItHeld(t *testing.T) {
 	}
 }
 
-// What tells the other end nothing takes its time on the way, so that all that follows comes when it did.
+// An idle message still occupies the connection, so later messages arrive at the same time as they would after a real
+// message.
 func TestAnIdleMessageDelaysWhatFollowsAndWakesNobody(t *testing.T) {
 	var arrivals [2]sim.Time
 	var steps [2]uint64

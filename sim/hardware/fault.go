@@ -8,14 +8,14 @@ import (
 // FaultKind identifies what is wrong with a machine.
 type FaultKind int
 
-// The kinds of faults. The comments name the fields of Fault that each kind uses.
+// The kinds of faults. Each kind's comment names the Fault fields that it uses.
 const (
 	NoFault FaultKind = iota
 
-	// Machine.Faults reports these.
+	// The following kinds are reported by Machine.Faults.
 
 	FaultMachinePaused // the whole machine is frozen, like a suspended VM
-	FaultProcessPaused // Process got SIGSTOP
+	FaultProcessPaused // the process named by Process received SIGSTOP
 	FaultIsolated      // no packets reach or leave the machine
 	FaultPartitioned   // no packets pass between the machine and Peers
 	FaultInboundCut    // packets from Peers are dropped
@@ -26,17 +26,17 @@ const (
 	FaultSlowDisk      // an fsync takes Delay, and often longer if LongTail is set
 	FaultClockSkew     // the clock is off by Skew
 
-	// The cluster adds these, because it knows what is installed on the machine.
+	// The following kinds are added by the cluster, which knows what is installed on the machine.
 
 	FaultBooting            // the machine has power but has not finished booting
 	FaultShuttingDown       // the machine is stopping its services
 	FaultServiceStopped     // the systemd service Process should run but does not
 	FaultCertificateExpired // the API server's certificate has expired
 
-	// Reports add these when they diagnose a run.
+	// The following kinds are added by reports when they diagnose a run.
 
 	FaultPoweredOff  // the machine has no power
-	FaultEtcdFailing // the etcd member is down, with Message if it logged one, and no other fault explains it
+	FaultEtcdFailing // the etcd member is down and no other fault explains it; Message holds its error, if it logged one
 
 	// NumFaultKinds is the number of kinds, including NoFault.
 	NumFaultKinds
@@ -52,7 +52,7 @@ type Fault struct {
 	LongTail    bool
 	LossPercent int
 	Skew        time.Duration // in whole seconds; positive if the clock is ahead
-	Message     string        // for display only
+	Message     string        // a human-readable explanation, for display only
 }
 
 // Injection describes how to cause a fault on one machine, and the trace event that records it.

@@ -7,41 +7,41 @@ import (
 	"ksim/sim"
 )
 
-// Models an address that moves between machines: the neighbour tables of those that talk to it, and the resets from one
-// that does not know a connection (Linux net/core/neighbour.c; RFC 826; RFC 9293, 3.5.2). Leaves out: the time that an
-// ARP packet takes, routers between the machines.
+// Models a floating IP that moves between machines: the neighbor tables of its clients, and the resets sent by a
+// machine that does not know a connection (Linux net/core/neighbour.c; RFC 826; RFC 9293, 3.5.2). Leaves out: the
+// latency of ARP packets, and routers between the machines.
 
-// floating is an address that no machine has from the start. Each machine sends packets for it to the one that it
-// believes has it.
+// floatingIP is a virtual IP that is not tied to one machine. Each sender delivers its packets to the machine in its
+// own neighbor table.
 type floating struct {
 	name, ip string
 	dc       *Datacenter
-	holders  []*Machine // in the order in which they took it; more than one, if they do not hear of each other
+	holders  []*Machine // machines that hold the IP, in order of acquisition; more than one in a split brain
 	table    map[*Machine]*neighbour
-	last     *Machine    // that took it; it may be gone
-	moved    sim.EventID // why it is there
-	gone     loss        // nobody has it
-	left     sim.EventID // why a machine that is up gave it away last
-	diverted []*Listener // get the connections to the address, before the processes that listen on their machines
+	last     *Machine    // the machine that acquired the IP most recently; it may be down
+	moved    sim.EventID // the trace event that caused the most recent acquisition
+	gone     loss        // the period during which no machine holds the IP
+	left     sim.EventID // the trace event that most recently made a running machine release the IP
+	diverted []*Listener // listeners that intercept connections to the IP ahead of their machine's ordinary listeners
 }
 
-// neighbour is an entry of a machine's neighbour table.
+// neighbor is an entry in a machine's neighbor (ARP) table.
 type neighbour struct {
 	machine   *Machine
-	confirmed sim.Time // when a connection was last made there
-	until     sim.Time // it does not answer, and is given up then; 0: it does answer
+	confirmed sim.Time // when the neighbor last responded to a connection attempt
+	until     sim.Time // when an unresponsive entry expires; 0 while the neighbor responds
 }
 
-// Linux goes on sending to a neighbour that does not answer before it asks all machines who has the address (arp(7)):
-// one that has answered is trusted for half to one and a half times base_reachable_time 30 s; then come
-// delay_first_probe_time 5 s and ucast_solicit 3 times retrans_time 1 s.
+// Linux keeps sending to an unresponsive neighbor for a while before it broadcasts a new ARP request (arp(7)). A
+// confirmed entry stays valid for 0.5 to 1.5 times base_reachable_time (30 s). That is followed by
+// delay_first_probe_time (5 s) and ucast_solicit (3) probes at intervals of retrans_time (1 s).
 const (
 	trustMin = 15 * time.Second
 	trustMax = 45 * time.Second
 	givesUp  = 8 * time.Second
 )
 
-// AddAddress makes an address that any machine can take, and gives it a name. One that is there stays as it is.
+// AddAddress creates a named floating IP that any machine can take. It does nothing if the IP already exists.
 func (d *Datacenter) AddAddress(name, ip string) {
 	if d.floating[ip] != nil {
 		return
@@ -55,8 +55,8 @@ func (d *Datacenter) AddAddress(name, ip string) {
 	d.addresses = append(d.addresses, a)
 }
 
-// TakeAddress adds the address of that name or number to the machine's interface (ip address add), and has every
-// machine that it reaches know (gratuitous ARP). The address must exist.
+// TakeAddress adds a floating IP, given by name or IP, to the machine's interface (ip address add) and announces it to
+// all reachable machines (gratuitous ARP). The address must have been created with AddAddress.
 func (m *Machine) TakeAddress(address string) {
 	a := m.dc.floating[address]
 	m.dc.net.disturb()
@@ -74,7 +74,7 @@ func (m *Machine) TakeAddress(address string) {
 	m.touch()
 }
 
-// Announce repeats the gratuitous ARP for an address that the machine has.
+// Announce repeats the gratuitous ARP for a floating IP that the machine holds.
 func (m *Machine) Announce(address string) {
 	a := m.dc.floating[address]
 	if a.heldBy(m) && slices.ContainsFunc(m.dc.machines, func(other *Machine) bool {
@@ -85,15 +85,16 @@ func (m *Machine) Announce(address string) {
 	}
 }
 
-// Divert has the process get the connections to one port of a shared address that arrive at its machine, as a virtual
-// server of IPVS does. Connections to the machine's own address still reach the process that listens there.
+// Divert makes the process receive connections that arrive at its machine for one port of a floating IP, like an IPVS
+// virtual server. Connections to the machine's own address still reach the ordinary listener.
 func (p *Process) Divert(address string, port int, accept func(*Conn)) {
 	a := p.machine.dc.floating[address]
 	a.diverted = slices.DeleteFunc(a.diverted, func(l *Listener) bool { return !l.process.alive || l.process == p })
 	a.diverted = append(a.diverted, &Listener{p, port, accept})
 }
 
-// socket returns what gets a connection to the address at a machine, if it is not the one that listens there.
+// socket returns the socket that receives connections to the floating IP on a machine: a diverting listener if there is
+// one, and otherwise fallback.
 func (a *floating) socket(at *Machine, port int, listens Socket) Socket {
 	for _, l := range a.diverted {
 		if l.process.alive && l.process.machine == at && l.port == port {
@@ -103,7 +104,7 @@ func (a *floating) socket(at *Machine, port int, listens Socket) Socket {
 	return listens
 }
 
-// DropAddress removes the address from the machine's interface.
+// DropAddress removes a floating IP from the machine's interface.
 func (m *Machine) DropAddress(address string) {
 	a := m.dc.floating[address]
 	if !a.heldBy(m) {
@@ -116,13 +117,13 @@ func (m *Machine) DropAddress(address string) {
 	m.touch()
 }
 
-// HasAddress reports whether the machine has the address of that name or number.
+// HasAddress reports whether the machine holds the floating IP with the given name or IP.
 func (m *Machine) HasAddress(address string) bool {
 	a := m.dc.floating[address]
 	return a != nil && a.heldBy(m)
 }
 
-// Holder returns the machine that has taken a shared address last, nil if none has or there is no such address.
+// Holder returns the machine that took a floating IP most recently, or nil if none has or the address does not exist.
 func (d *Datacenter) Holder(address string) *Machine {
 	if a := d.floating[address]; a != nil {
 		return a.last
@@ -130,7 +131,7 @@ func (d *Datacenter) Holder(address string) *Machine {
 	return nil
 }
 
-// Addresses returns the names and numbers of the addresses that the machine has taken.
+// Addresses returns the names and IPs of the floating IPs that the machine holds.
 func (m *Machine) Addresses() (names, ips []string) {
 	for _, a := range m.dc.addresses {
 		if a.heldBy(m) {
@@ -140,7 +141,7 @@ func (m *Machine) Addresses() (names, ips []string) {
 	return names, ips
 }
 
-// leave takes the machine out of the holders.
+// removeHolder removes m from the machines that hold the IP.
 func (a *floating) leave(m *Machine) {
 	a.holders = slices.DeleteFunc(a.holders, func(h *Machine) bool { return h == m })
 	if len(a.holders) == 0 {
@@ -148,7 +149,8 @@ func (a *floating) leave(m *Machine) {
 	}
 }
 
-// lost considers why packets for the address get no answer from a machine: nobody has it, or that one no longer.
+// considerOutages passes to b the reasons why a machine may not respond on the floating IP: no machine holds it, or
+// this one has released it.
 func (a *floating) lost(b *blame, at *Machine) {
 	b.consider(a.gone)
 	if b.by == 0 && at != nil && at.answers() && !a.heldBy(at) {
@@ -158,12 +160,13 @@ func (a *floating) lost(b *blame, at *Machine) {
 
 func (a *floating) heldBy(m *Machine) bool { return slices.Contains(a.holders, m) }
 
-// answers reports whether packets for the address that one machine sends to another are answered.
+// isReachable reports whether the machine to responds to packets that the machine from sends to the floating IP.
 func (a *floating) answers(to, from *Machine) bool {
 	return a.heldBy(to) && to.answers() && !a.dc.net.cut(from, to) && !a.dc.net.cut(to, from)
 }
 
-// next returns where a packet for the address goes that a machine sends now, nil if nobody is known to have it.
+// nextHop returns the machine that receives a packet sent to the floating IP from the given machine, or nil if no
+// holder is known.
 func (a *floating) next(from *Machine) *Machine {
 	if a.heldBy(from) {
 		return from
@@ -192,23 +195,25 @@ func (a *floating) next(from *Machine) *Machine {
 	return entry.machine
 }
 
-// floatingEnd is what an end of a connection to a floating address keeps. Its packets go to whichever machine the
-// address seems to be at. Another one than it was made with does not know it and answers with a reset.
+// floatingConnState is the extra state at each end of a connection to a floating IP. Packets go to whichever machine
+// appears to hold the IP. A machine other than the original server does not know the connection and responds with a
+// reset.
 type floatingEnd struct {
 	address *floating
-	home    *Conn    // the end that it was made with, on the machine that had the address
-	client  bool     // this end is the one that dialled
-	first   sim.Time // when the first packet was sent that is not acknowledged; 0: none is
-	unheard []frame  // those that are not
+	home    *Conn    // the other end of the connection as originally established
+	client  bool     // this end initiated the connection
+	first   sim.Time // when the oldest unacknowledged packet was sent; 0 if there is none
+	unheard []frame  // the unacknowledged packets
 }
 
-// roam makes the two ends of a connection follow the address.
+// trackConn marks both ends of a connection as depending on the floating IP.
 func (a *floating) roam(local, remote *Conn) {
 	local.floating = &floatingEnd{address: a, home: remote, client: true}
 	remote.floating = &floatingEnd{address: a, home: local}
 }
 
-// follow parts the connections whose packets now go elsewhere, and joins those whose packets arrive again.
+// rerouteAll disconnects connections whose packets now reach a different machine, and reconnects those whose packets
+// reach the original server again.
 func (a *floating) follow() {
 	for _, m := range a.dc.machines {
 		for _, s := range m.owners() {
@@ -237,7 +242,7 @@ func (a *floating) followOf(s *Sockets) {
 	}
 }
 
-// part leaves an end without the other one. What was sent and not acknowledged is sent again.
+// unlinkPeer detaches this end from its peer. Unacknowledged data is retransmitted.
 func (c *Conn) part(from *Conn) {
 	nobody := &Conn{closed: true, net: c.net, scope: c.scope, machine: from.machine, owner: from.owner, boot: from.boot}
 	r := c.floating
@@ -248,7 +253,7 @@ func (c *Conn) part(from *Conn) {
 		c.net.stalled = slices.DeleteFunc(c.net.stalled, func(s *Conn) bool { return s == c })
 		c.stall = nil
 		c.answered()
-	case from.arrival > from.received: // on its way, or at a machine that is frozen
+	case from.arrival > from.received: // a packet is in flight, or is waiting at a frozen machine
 		r.first = from.arrival
 	default:
 		return
@@ -256,7 +261,7 @@ func (c *Conn) part(from *Conn) {
 	c.scope.After(untilNextTry(r.first, c.net.dc.kernel.Now()), "retransmission", c.resend)
 }
 
-// stray is what becomes of a packet that does not reach the end that the connection was made with.
+// sendMisrouted handles a packet that cannot reach the connection's original peer, by queuing it for retransmission.
 func (c *Conn) stray(out frame) {
 	r := c.floating
 	r.unheard = append(r.unheard, out)
@@ -266,7 +271,7 @@ func (c *Conn) stray(out frame) {
 	}
 }
 
-// resend sends what is not acknowledged, until there is an answer or TCP gives up.
+// resend retransmits unacknowledged packets until they get a response or TCP gives up.
 func (c *Conn) resend() {
 	r, k := c.floating, c.net.dc.kernel
 	a, home := r.address, r.home
@@ -276,7 +281,7 @@ func (c *Conn) resend() {
 	if r.client {
 		c.meetHolder(0)
 	} else if a.answers(c.machine, home.machine) && !home.closed {
-		// The client gets it, and acknowledges it to the machine that has the address for it.
+		// The client receives the packet and sends its ACK to the machine that it believes holds the IP.
 		home.meetHolder(c.net.delay(c.machine, home.machine))
 	}
 	switch {
@@ -294,8 +299,8 @@ func (c *Conn) resend() {
 	}
 }
 
-// meetHolder is what a packet of the client meets that is sent that late. The machine that has the address for it
-// resets the connection, unless it is the one that the connection was made with.
+// deliverToHolder handles a client packet, sent after the given delay, reaching the machine that the client believes
+// holds the IP. That machine resets the connection unless it is the original server.
 func (c *Conn) meetHolder(late time.Duration) {
 	a := c.floating.address
 	home := c.floating.home

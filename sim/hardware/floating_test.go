@@ -9,10 +9,10 @@ import (
 	"ksim/sim"
 )
 
-// A connection to an address breaks when a packet of it comes to another machine than it was made with. One that is
-// silent meanwhile, or waits, goes on when the address returns.
+// A connection to a floating IP breaks when one of its packets reaches a machine other than the original server. A
+// connection that is idle or retransmitting in the meantime resumes when the IP moves back.
 func TestAConnectionOutlivesTheAbsenceOfItsAddressIfNoOtherMachineGetsItsPackets(t *testing.T) {
-	for name, c := range map[string]struct { // any order: each by itself
+	for name, c := range map[string]struct { // any order: the test cases are independent
 		takes, sends bool
 		err          error
 	}{

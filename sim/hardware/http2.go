@@ -2,8 +2,8 @@ package hardware
 
 import "slices"
 
-// open holds what is under way on a connection, each with its id beside it: the watches of a connection are many, and
-// an answer to the latest request should not have to look into them.
+// streamTable holds the requests in flight on a connection. IDs are stored inline, because a connection may carry many
+// watches and a lookup should not have to dereference each of them.
 type open[T any] []numbered[T]
 
 type numbered[T any] struct {
@@ -22,7 +22,7 @@ func (o open[T]) find(id uint32) int {
 	return -1
 }
 
-// take removes and returns the one with that id, nil if there is none.
+// take removes and returns the entry with the given ID, or nil if there is none.
 func (o *open[T]) take(id uint32) *T {
 	i := o.find(id)
 	if i < 0 {
@@ -33,18 +33,18 @@ func (o *open[T]) take(id uint32) *T {
 	return of
 }
 
-// HTTPGet is a request that is, whatever else, a GET of a path: probes and health checks send it to servers of any
-// kind.
+// HTTPGet is implemented by requests that represent a GET of a path. Probes and health checks send such requests to any
+// kind of server.
 type HTTPGet interface{ HTTPPath() string }
 
-// HTTPAnswer is an answer with an HTTP status and a body, as servers of any kind give to an HTTPGet.
+// HTTPResponse is implemented by responses to an HTTPGet, which have an HTTP status and a body.
 type HTTPAnswer interface {
 	HTTPStatus() (status int, body string)
 }
 
-// Server answers requests that arrive at a port.
+// Server is an HTTP/2 server that handles requests arriving on a port.
 type Server struct {
-	listener *Listener // nil: connections are handed to Accept
+	listener *Listener // nil if connections are passed to Accept directly
 	handler  func(*Call)
 	conns    []*serverConn
 	draining bool
@@ -54,10 +54,10 @@ type serverConn struct {
 	server *Server
 	conn   *Conn
 	calls  open[Call]
-	secure bool // see Call.Handshake
+	secure bool // the TLS handshake has succeeded; see Call.Handshake
 }
 
-// Call is one request at the server, until it is answered or given up.
+// Call is the server's side of one request, until it is answered or canceled.
 type Call struct {
 	Request any
 
@@ -68,8 +68,8 @@ type Call struct {
 	onMore   func(msg any)
 }
 
-// Handshake stands for the TLS handshake of the call's connection: it returns the result of check, until that has once
-// succeeded on this connection.
+// Handshake simulates the TLS handshake of the call's connection. It returns the result of check, which is not called
+// again once it has succeeded on this connection.
 func (c *Call) Handshake(check func() error) error {
 	if c.conn.secure {
 		return nil
@@ -79,7 +79,8 @@ func (c *Call) Handshake(check func() error) error {
 	return err
 }
 
-// Serve opens a port and calls handler, in the process's scope, for each request. Errors: ErrAddressInUse.
+// Serve listens on a port and calls handler in the process's scope for each request. It returns ErrAddressInUse if the
+// port is taken.
 func (p *Process) Serve(port int, handler func(*Call)) (*Server, error) {
 	s := NewServer(handler)
 	l, err := p.Listen(port, s.Accept)
@@ -90,10 +91,10 @@ func (p *Process) Serve(port int, handler func(*Call)) (*Server, error) {
 	return s, nil
 }
 
-// NewServer makes a server that listens nowhere itself: it has the connections that are given to Accept.
+// NewServer returns a server without a listener. It serves the connections that are passed to Accept.
 func NewServer(handler func(*Call)) *Server { return &Server{handler: handler} }
 
-// Accept takes a connection on.
+// Accept starts serving a connection.
 func (s *Server) Accept(conn *Conn) {
 	sc := &serverConn{server: s, conn: conn}
 	s.conns = append(s.conns, sc)
@@ -107,7 +108,7 @@ func (s *Server) Accept(conn *Conn) {
 // Connections returns how many connections are open.
 func (s *Server) Connections() int { return len(s.conns) }
 
-// Calls returns how many requests are unanswered.
+// Calls returns the number of requests in flight.
 func (s *Server) Calls() int {
 	n := 0
 	for _, sc := range s.conns {
@@ -116,8 +117,8 @@ func (s *Server) Calls() int {
 	return n
 }
 
-// Drain stops accepting connections, and tells clients to send no new request on those that are there (GOAWAY).
-// Requests and streams under way go on.
+// Drain stops accepting connections and sends GOAWAY on the existing ones, so that clients send no new requests.
+// Requests and streams in flight continue.
 func (s *Server) Drain() {
 	if s.draining {
 		return
@@ -129,7 +130,7 @@ func (s *Server) Drain() {
 	}
 }
 
-// Close stops accepting connections and closes those that are there.
+// Close stops accepting connections and closes the existing ones.
 func (s *Server) Close() {
 	s.stopListening()
 	for _, sc := range append([]*serverConn(nil), s.conns...) {
@@ -176,7 +177,7 @@ func (sc *serverConn) end() {
 	calls := sc.calls
 	sc.calls = nil
 	for _, call := range calls {
-		if call.of.conn == sc && call.of.id == call.id { // and not another call in its memory
+		if call.of.conn == sc && call.of.id == call.id { // skip a Call that has been recycled for another request
 			call.of.abandon()
 		}
 	}
@@ -189,29 +190,29 @@ func (c *Call) abandon() {
 	}
 }
 
-// Release gives the memory of a call that was answered to later ones. Whoever calls it must be the last who knows the
-// call.
+// Release recycles a completed call. Nothing may refer to the call afterward.
 func (c *Call) Release() { c.conn.conn.net.calls.Give(c) }
 
-// Done reports whether the call was answered or given up by the client.
+// Done reports whether the call has been answered or canceled.
 func (c *Call) Done() bool { return c.done }
 
-// OnCancel sets who is told when the client gives the call up or its connection ends before it is answered.
+// OnCancel sets the callback that runs if the client cancels the call or the connection ends before the response is
+// sent.
 func (c *Call) OnCancel(fn func()) { c.onCancel = fn }
 
-// OnMessage has fn called for each message that the client sends from now on with Exchange.Send.
+// OnMessage sets the callback for subsequent messages that the client sends with Exchange.Send.
 func (c *Call) OnMessage(fn func(msg any)) { c.onMore = fn }
 
-// Remote names the machine that the request came from, or the balancer in between.
+// Remote returns the name of the machine that the request came from, which may be a load balancer.
 func (c *Call) Remote() string { return c.conn.conn.Remote() }
 
 // RemoteIP returns the address of the client.
 func (c *Call) RemoteIP() string { return c.conn.conn.RemoteIP() }
 
-// Reply answers the call and ends it. Answering one that is done does nothing.
+// Reply sends the response and ends the call. It does nothing if the call is already done.
 func (c *Call) Reply(payload any) { c.end(payload, nil) }
 
-// Fail answers the call with an error and ends it.
+// Fail responds with an error and ends the call.
 func (c *Call) Fail(err error) { c.end(nil, err) }
 
 func (c *Call) end(payload any, err error) {

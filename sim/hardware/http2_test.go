@@ -10,7 +10,7 @@ import (
 	"ksim/sim"
 )
 
-// pairOf makes two running machines with a fixed latency of 1 ms.
+// newMachinePair returns two running machines with a fixed latency of 1 ms between them.
 func pairOf(t *testing.T) (*sim.Kernel, *Datacenter, *Machine, *Machine) {
 	k := sim.New(1)
 	k.Break(thorough.Without())
@@ -23,21 +23,21 @@ func pairOf(t *testing.T) (*sim.Kernel, *Datacenter, *Machine, *Machine) {
 	return k, d, a, b
 }
 
-// outcome is what a request came to, and when.
+// requestResult is the result of a request and the time it arrived.
 type outcome struct {
 	at   sim.Time
 	resp any
 	err  error
 }
 
-// ask sends a request from a client process at once and records its outcome.
+// startRequest sends a request and returns a requestResult that is filled in when the request completes.
 func ask(k *sim.Kernel, t *Transport, addr string, within time.Duration) *outcome {
 	o := &outcome{at: -1}
 	t.Start(addr, "hello", within, func(resp any, err error) { *o = outcome{k.Now(), resp, err} })
 	return o
 }
 
-// echo starts a server on the machine that answers each request with itself.
+// startEchoServer starts a server on the machine that echoes each request.
 func echo(m *Machine) *Process {
 	return m.Start("echo", func(p *Process) {
 		_, err := p.Serve(80, func(c *Call) { c.Reply(c.Request) })

@@ -7,26 +7,26 @@ import (
 	"ksim/sim"
 )
 
-// The pings of an HTTP/2 client on a connection on which nothing is wrong are computed, not sent: they would all be
-// answered. Such a connection is kept in a list of the network. What could make a ping fail without either end being
-// told - power, a frozen machine or process, a fault of the network - calls disturb before it happens; then the last
-// byte received is the answer to the last ping before that, and pings are sent from there on.
+// On a healthy connection every HTTP/2 ping would be answered, so pings are elided: they are computed instead of sent.
+// The network keeps a list of such connections. Anything that could make a ping fail without notifying either end
+// (power loss, a frozen machine or process, a network fault) first calls beforeDisruption. That sets the time of the
+// last received byte to that of the last elided ping response and resumes sending real pings.
 
-// kept is the place of a connection among those whose pings are computed.
+// pingElision is the state of a connection whose pings are elided.
 type kept struct {
-	place int           // plus one; 0: its pings are sent
-	trip  time.Duration // of a ping and its answer
-	cause sim.EventID   // of the timer that it does without
+	place int           // 1-based index in network.elidedConns; 0 if pings are being sent
+	trip  time.Duration // round-trip time of a ping
+	cause sim.EventID   // trace cause of the elided ping timer
 }
 
-// Sound reports whether a ping sent now would be answered: nothing is wrong on the way, and the other end runs.
+// Healthy reports whether a ping sent now would be answered: the path has no faults and the peer is running.
 func (c *Conn) Sound() bool {
 	_, _, ok := c.way()
 	return ok
 }
 
-// Rest lets the owner of a Sound connection leave out its own pings. Resume is called once, before something happens
-// that could make a ping fail, unless this end has been closed by then.
+// Quiesce lets the owner of a Healthy connection stop sending its own pings. pinger.Resume is called once, just before
+// anything that could make a ping fail, unless this end has been closed by then.
 func (c *Conn) Rest(pinger Checker) {
 	n := c.net
 	if len(n.resting) == cap(n.resting) {
@@ -35,18 +35,18 @@ func (c *Conn) Rest(pinger Checker) {
 	c.pinger, n.resting = resting{pinger, n.dc.kernel.Cause()}, append(n.resting, c)
 }
 
-// sound returns how long a ping and its answer take, if a server of this package would answer it.
+// pingRTT returns the round-trip time of a ping; ok is true only if a Server is certain to answer it in time.
 func (c *Conn) sound() (trip time.Duration, ok bool) {
 	trip, end, ok := c.way()
-	if !ok || max(c.net.near.longest(), c.net.far.longest()) > steadyLatency { // an answer may be late by chance
+	if !ok || max(c.net.near.longest(), c.net.far.longest()) > steadyLatency { // a response could be late by chance
 		return 0, false
 	}
 	_, serves := end.receiver.(*serverConn)
 	return trip, serves
 }
 
-// way returns how long a message and its answer take and where it ends, if nothing is wrong on the way, proxies
-// included.
+// healthyPath returns the round-trip time and the far end of the connection, following proxies; ok is false if any hop
+// has a fault.
 func (c *Conn) way() (trip time.Duration, to *Conn, ok bool) {
 	if c.scope.Frozen() {
 		return 0, nil, false
@@ -64,7 +64,7 @@ func (c *Conn) way() (trip time.Duration, to *Conn, ok bool) {
 	}
 }
 
-// keep stops sending pings if they would all be answered.
+// tryElidePings stops sending pings if all of them would be answered, and reports whether it did.
 func (cc *clientConn) keep() bool {
 	trip, ok := cc.conn.sound()
 	if !ok {
@@ -72,7 +72,7 @@ func (cc *clientConn) keep() bool {
 	}
 	net := cc.conn.net
 	if !cc.silent.counts {
-		cc.conn.received = max(cc.conn.received, net.dc.kernel.Now().Add(-cc.readIdle)) // a ping that is due goes now
+		cc.conn.received = max(cc.conn.received, net.dc.kernel.Now().Add(-cc.readIdle)) // treat an overdue ping as sent now
 	}
 	net.kept = append(net.kept, cc)
 	cc.kept = kept{len(net.kept), trip, net.dc.kernel.Cause()}
@@ -80,7 +80,7 @@ func (cc *clientConn) keep() bool {
 	return true
 }
 
-// unkeep takes the connection off the list.
+// stopElidingPings removes the connection from network.elidedConns.
 func (cc *clientConn) unkeep() {
 	if cc.kept.place == 0 {
 		return
@@ -95,7 +95,7 @@ func (cc *clientConn) unkeep() {
 	cc.kept.place = 0
 }
 
-// catchUp notes the last byte of the answers to pings that were not sent.
+// applyElidedPings updates the last-received times as if the elided pings had been sent and answered.
 func (cc *clientConn) catchUp() {
 	if cc.silent.counts {
 		return
@@ -114,7 +114,8 @@ func (cc *clientConn) catchUp() {
 	}
 }
 
-// disturb is called before something happens that nobody is told of.
+// beforeDisruption must be called before a change that connections are not notified of. It suspends the optimizations
+// that assume a healthy network.
 func (n *network) disturb() {
 	n.settle()
 	n.dc.Stir()
@@ -129,7 +130,7 @@ func (n *network) disturb() {
 			cc.health = cc.conn.scope.AfterRun(cc.readIdle, "TCP keepalive", cc)
 		} else if wait := cc.conn.received.Add(cc.readIdle).Sub(k.Now()); wait > 0 {
 			cc.health = cc.conn.scope.AfterRun(wait, "read idle", cc)
-		} else { // a ping is on its way: it is sent again
+		} else { // an elided ping would be in flight, so send it for real
 			cc.ping()
 		}
 	}
@@ -145,7 +146,8 @@ func (n *network) disturb() {
 	n.kept, n.resting = list[:0], n.resting[:0]
 }
 
-// Received returns when the last message arrived, or when the connection was made. A client's pings count.
+// Received returns when the last message arrived, or when the connection was established. Client pings count as
+// messages.
 func (c *Conn) Received() sim.Time {
 	if cc, ok := c.peer.receiver.(*clientConn); ok && cc.kept.place > 0 {
 		cc.catchUp()
@@ -153,34 +155,34 @@ func (c *Conn) Received() sim.Time {
 	return c.received
 }
 
-// silence is what a client's kernel knows of a connection whose client sends no pings.
+// keepAliveState is the TCP keepalive state of a connection whose client sends no HTTP/2 pings.
 type silence struct {
-	counts bool // the client sends none
-	found  bool // since
+	counts bool // the client relies on TCP keepalive instead of pings
+	found  bool // the peer has not responded since the time in since
 	since  sim.Time
 }
 
-// How long a kernel waits for the other one: client-go sets both times of TCP's keepalive to 30 s (transport/cache.go,
-// v0.16), Linux gives up after 9 probes (tcp(7), tcp_keepalive_probes). While something is not acknowledged it sends
-// that again, and no probes.
+// TCP keepalive timing. client-go sets both the idle time and the probe interval to 30 s (transport/cache.go, v0.16),
+// and Linux gives up after 9 probes (tcp(7), tcp_keepalive_probes). While data is unacknowledged, Linux retransmits it
+// instead of sending probes.
 const (
 	tcpKeepAlive      = 30 * time.Second
 	tcpKeepAliveLimit = 9 * tcpKeepAlive
 )
 
-// unheard reports whether the machine at the other end of the connection does not answer: a balancer does, be the
-// server behind it off.
+// peerUnresponsive reports whether the machine at the other end fails to respond. A load balancer responds even if the
+// server behind it is off.
 func (cc *clientConn) unheard() bool {
 	c := cc.conn
 	return c.Unacknowledged() || c.net.cut(c.machine, c.peer.machine) || c.net.cut(c.peer.machine, c.machine)
 }
 
-// listen is TCP's keepalive.
+// probeKeepAlive runs one TCP keepalive probe and closes the connection after too many failures.
 func (cc *clientConn) listen() {
 	if c := cc.conn; c.floating != nil && c.peer.closed {
-		c.stray(frame{kind: ping}) // its probe meets another machine
+		c.stray(frame{kind: ping}) // the probe reaches a different machine
 	} else if c.peer.closed && !cc.unheard() && !c.net.dc.kernel.Broken("TCP keepalive") {
-		c.peerGone() // a machine that has been off answers the probe with a reset
+		c.peerGone() // a machine that has rebooted answers the probe with a reset
 	}
 	now := cc.conn.net.dc.kernel.Now()
 	switch {
@@ -200,8 +202,8 @@ func (cc *clientConn) listen() {
 	cc.health = cc.conn.scope.AfterRun(tcpKeepAlive, "TCP keepalive", cc)
 }
 
-// Silent reports whether nothing that is sent now would be answered, however long one waits: a link on the way is cut,
-// or a machine or a process there is off or frozen. Proxies are followed. It is for observers.
+// Silent reports whether anything sent now would go unanswered, because a link on the path is cut or a machine or
+// process on it is off or frozen. It follows proxies. It is for observers only.
 func (c *Conn) Silent() bool {
 	for end := c; end != nil; end = end.peer.next {
 		if end.Unacknowledged() || end.peer.scope.Frozen() {

@@ -7,23 +7,23 @@ import (
 	"ksim/sim"
 )
 
-// Log is a file that records are appended to: a write-ahead log. Records are immutable.
+// Log is an append-only file of immutable records, such as a write-ahead log.
 type Log struct {
-	Allocated int64 // bytes that were taken for it in advance
+	Allocated int64 // bytes preallocated for the log
 
 	disk    *Disk
-	parts   [][]any // of logPart records or what Replace gave: a log grows long, and growing moves none of it
-	spare   [][]any // parts that Release has emptied
+	parts   [][]any // records in chunks of logChunkSize (or as passed to Replace), so that growth never copies
+	spare   [][]any // chunks emptied by Release, kept for reuse
 	length  int
 	synced  int
-	dirty   time.Duration // how long the machine had run when the first record came that is not synced
-	dropped int           // counts drops, so that a sync that was under way does not resurrect
+	dirty   time.Duration // machine run time at which the oldest unsynced record was appended
+	dropped int           // incremented when records are dropped, which invalidates syncs in flight
 }
 
 const logPart = 512
 
-// Append adds a record; it survives a power cut once a Sync that began after it is done, or Linux has written it back.
-// Errors: ErrNoSpace.
+// Append adds a record. The record survives a power loss once a later Sync completes or Linux has written it back.
+// Append returns ErrNoSpace if the disk is full.
 func (l *Log) Append(record any) error {
 	if l.disk.full {
 		return ErrNoSpace
@@ -52,14 +52,14 @@ func (l *Log) newPart() []any {
 	return part
 }
 
-// writeBack does what Linux has done by now.
+// writeBack marks the records as synced if Linux would have written them back by now.
 func (l *Log) writeBack() {
 	if l.synced < l.length && l.disk.expired(l.dirty) {
 		l.synced = l.length
 	}
 }
 
-// Sync makes all records that are there now survive a crash, then calls done in scope s.
+// Sync makes all current records durable and then calls done in scope s.
 func (l *Log) Sync(s *sim.Scope, done func()) {
 	sync := l.disk.begin(s)
 	sync.log = l
@@ -68,15 +68,16 @@ func (l *Log) Sync(s *sim.Scope, done func()) {
 	sync.done = done
 }
 
-// Records returns what the log holds now.
+// Records returns the log's current records.
 func (l *Log) Records() []any { return slices.Concat(l.parts...) }
 
 func (l *Log) set(records []any) {
 	l.parts, l.length = [][]any{slices.Clip(records)}, len(records)
 }
 
-// Release lets go of records that are not needed any more, as a program does that writes a new segment and removes the
-// old ones. needed is asked for each, the newest first. What is left counts as synced: call it when everything is.
+// Release discards records that are no longer needed, like a program that starts a new segment and deletes the old
+// ones. It calls needed for each record, newest first. The remaining records count as synced, so call it only when they
+// are.
 func (l *Log) Release(needed func(record any) bool) {
 	l.dropped++
 	l.length = 0
@@ -98,8 +99,7 @@ func (l *Log) Release(needed func(record any) bool) {
 	l.synced = l.length
 }
 
-// Replace sets the whole content. It counts as synced as far as the old content was: give it only what was synced
-// before.
+// Replace replaces all records. The new records count as synced, so pass only records that were already synced.
 func (l *Log) Replace(records []any) {
 	l.dropped++
 	l.set(records)

@@ -1,18 +1,19 @@
-// Package hardware models what a cluster stands on: machines with power, the operating-system processes on them, disks,
-// wall clocks, and the network between machines with its connections and faults.
+// Package hardware models the infrastructure under a cluster: machines, their operating system processes, disks and
+// wall clocks, and the network with its connections and faults.
 //
-// It leaves out processors, memory pressure, bandwidth, packets smaller than a message, TLS handshakes and the DNS of
-// the machines, which knows all their names and never fails.
+// It leaves out CPUs, memory pressure, bandwidth, packets smaller than a message, the cost of TLS handshakes, and DNS
+// failures: machine names always resolve.
 //
-// What always holds: a machine that loses power loses its memory, with what was not yet written to its disk, and
-// nothing else; a connection is reliable and ordered while both ends live; nobody learns of a silent end before a
-// time-out; the death of a process reaches its peers one latency later; a refused dial costs a round trip, a dial into
-// silence costs its time-out; a connection that is cut in one direction soon stops in both.
+// The model guarantees the following. A machine that loses power loses its memory and any data not yet written to disk,
+// and nothing else. A connection is reliable and ordered while both ends are alive. A silent failure is detected only
+// by a timeout. Peers learn of a process's death after one network latency. A refused dial takes one round trip, and an
+// unanswered dial takes its full timeout. A connection that is cut in one direction soon stalls in both.
 //
-// A frame through a proxy costs one event, and pings on a connection on which nothing is wrong cost none; whatever may
-// stop one of them first says so (settle and disturb).
+// As an optimization, a frame sent through a proxy costs a single event, and pings on a healthy connection cost none.
+// Anything that could interfere with them first calls cancelDirectForwards or beforeDisruption.
 //
-// It is driven by callbacks. Components are handed a Process and live in its scope; Transport.Do waits for processes.
+// The package is driven by callbacks. A component is given a Process and runs in its scope; Transport.Do is the
+// blocking form for use in a sim.Proc.
 //
 // Start reading at Machine and Process, then Conn, then Transport.
 package hardware
@@ -26,56 +27,57 @@ import (
 	"ksim/sim"
 )
 
-// Datacenter is all machines and the network between them.
+// Datacenter holds all machines and the network between them.
 type Datacenter struct {
 	kernel   *sim.Kernel
 	machines []*Machine
-	byName   map[string]*Machine // by name and by address
-	hidden   map[string]*Machine // by name alone: no packet can be addressed to them
+	byName   map[string]*Machine // reachable machines, by name and by IP address
+	hidden   map[string]*Machine // machines that cannot be addressed, by name
 	net      network
 	subnets  map[netip.Prefix]*Machine
-	changes  uint64     // of power and processes
-	switched uint64     // see Switched
-	changed  []*Process // that say that what they publish has changed
+	changes  uint64     // counts changes to power state and processes
+	switched uint64     // counts power and pause transitions; see StateTransitions
+	changed  []*Process // processes that have reported a change to their published view
 	spare    []*Process
 	onChange func()
 	resting  []resting
-	stirred  sim.Time // when something last happened
+	stirred  sim.Time // time of the most recent call to Wake
 
-	subnetBits []int // lengths of their prefixes
+	subnetBits []int // the distinct prefix lengths in subnets
 	filter     func(Flow) (passes bool, by sim.EventID)
 
-	floating  map[string]*floating // by name and by address
+	floating  map[string]*floating // floating IPs, by name and by IP address
 	addresses []*floating
-	groups    map[string][]member // of multicast
+	groups    map[string][]member // multicast group members, by group
 	names     map[string]*dnsName
-	steered   map[string]Steering // by address
+	steered   map[string]Steering // cloud load balancers, by IP address
 
-	volumes map[string]*Machine // the machine that attached each volume last, by the volume's directory
+	volumes map[string]*Machine // the machine that attached each volume most recently, by the volume's directory
 }
 
-// NetworkConfig says how the network behaves without faults. Times are one-way.
+// NetworkConfig describes the network in the absence of faults. All latencies are one-way.
 type NetworkConfig struct {
 	Latency        time.Duration
-	Jitter         time.Duration // a message takes up to that much longer, uniformly
-	BetweenZones   time.Duration // latency between machines of different zones; 0: as Latency
-	LossPerMillion int64         // of messages that are lost and sent again by TCP
-	// LatencyP99 and BetweenZonesP99 give the two times a long tail, and make them medians; 0: none.
+	Jitter         time.Duration // maximum extra latency per message, uniformly distributed
+	BetweenZones   time.Duration // latency between machines in different zones; 0 means the same as Latency
+	LossPerMillion int64         // messages per million that are lost and retransmitted by TCP
+	// LatencyP99 and BetweenZonesP99, if not 0, give Latency and BetweenZones a long tail and make those values the
+	// medians.
 	LatencyP99, BetweenZonesP99 time.Duration
 }
 
 // MachineSpec describes a machine.
 type MachineSpec struct {
 	Name, Zone string
-	Fsync      time.Duration // of its disk
-	FsyncP99   time.Duration // gives it a long tail; 0: none
-	BootMin    time.Duration // from power on to the start of init's services, drawn uniformly
+	Fsync      time.Duration // median fsync latency of the machine's disk
+	FsyncP99   time.Duration // if not 0, gives the fsync latency a long tail
+	BootMin    time.Duration // boot time, from power-on until init starts services, is uniform in [BootMin, BootMax]
 	BootMax    time.Duration
-	// Hidden is a machine that can reach others and that none can reach: its name and its address mean nothing to them.
+	// Hidden makes the machine unaddressable: it can reach other machines, but they cannot resolve its name or IP.
 	Hidden bool
 }
 
-// New makes an empty data centre.
+// New returns an empty data center.
 func New(k *sim.Kernel, config NetworkConfig) *Datacenter {
 	d := &Datacenter{kernel: k, onChange: func() {}, byName: map[string]*Machine{}, hidden: map[string]*Machine{},
 		subnets: map[netip.Prefix]*Machine{}, volumes: map[string]*Machine{}}
@@ -83,20 +85,21 @@ func New(k *sim.Kernel, config NetworkConfig) *Datacenter {
 	return d
 }
 
-// Kernel returns the kernel.
+// Kernel returns the simulation kernel.
 func (d *Datacenter) Kernel() *sim.Kernel { return d.kernel }
 
-// OnChange has fn called when an observer may see something else than before: by Changes or Changed.
+// OnChange sets the callback that runs whenever the result of Changes or Changed may differ from before.
 func (d *Datacenter) OnChange(fn func()) { d.onChange = fn }
 
-// Changes counts, for observers, changes of power and processes. While it stays the same, so do Up and Processes.
+// Changes returns a counter of changes to power state and processes, for observers. As long as it is unchanged, so are
+// Machine.Up and Machine.Processes.
 func (d *Datacenter) Changes() uint64 { return d.changes }
 
-// Switched counts how often a machine went on or off, and how often a process was paused or no longer is.
+// StateTransitions returns how many times a machine was powered on or off, or a process was paused or resumed.
 func (d *Datacenter) Switched() uint64 { return d.switched }
 
-// Changed returns the processes that have said since the last call that something changed inside them
-// (Process.Changed). There is one observer at most. The slice is used again by the next call.
+// Changed returns the processes that have called Process.Changed since the previous call. It supports only one
+// observer. The returned slice is reused by later calls.
 func (d *Datacenter) Changed() []*Process {
 	changed := d.changed
 	d.changed, d.spare = d.spare[:0], changed
@@ -106,7 +109,7 @@ func (d *Datacenter) Changed() []*Process {
 	return changed
 }
 
-// AddMachine adds a machine, switched off. Names are unique.
+// AddMachine adds a machine that is powered off. Its name must be unique.
 func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 	sim.Assert(d.byName[spec.Name] == nil, "two machines named %q", spec.Name)
 	n := len(d.machines)
@@ -124,10 +127,10 @@ func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 	return m
 }
 
-// Machine returns the machine of that name or address, nil if there is none that others can reach.
+// Machine returns the machine with the given name or IP address, or nil if there is none or it is hidden.
 func (d *Datacenter) Machine(name string) *Machine { return d.byName[name] }
 
-// Sender returns the machine of that name which has sent something, a hidden one, too; nil if there is none.
+// Sender is like Machine but also finds hidden machines. Use it to look up the sender of a message.
 func (d *Datacenter) Sender(name string) *Machine {
 	if m := d.hidden[name]; m != nil {
 		return m
@@ -158,79 +161,79 @@ type Machine struct {
 	onBoot       []func()
 	onShutdown   func(done func())
 	processes    []*Process
-	hidden       []*Process          // see Visit
-	outputs      map[string][]Output // by names of processes
+	hidden       []*Process          // processes that are not listed by Processes; see StartHidden
+	outputs      map[string][]Output // log lines, by process name
 	lastWords    map[string][]Output
 	listeners    map[int]*Listener
-	sockets      []*Sockets // of containers
+	sockets      []*Sockets // the sockets of the machine's containers
 	behind       Subnet
 	translate    func(host string, port int) (to string, verdict Verdict)
 	translateUDP func(host string, port int, flow string) (to string, verdict Verdict)
 	arriving     func(port int) (to string, verdict Verdict)
-	unresolved   map[string]sim.Time // addresses behind it that nobody has: when it gives up asking
+	unresolved   map[string]sim.Time // when the ARP lookup times out, for each unassigned address in the machine's subnet
 	pids         int
 	bootTime     sim.Time
-	unheard      []*Conn       // ends that have sent something here in vain
-	frozenAt     sim.Time      // last
-	stood        time.Duration // frozen in this boot, before that
+	unheard      []*Conn       // remote connections waiting for this machine to acknowledge data
+	frozenAt     sim.Time      // when the machine was most recently frozen
+	stood        time.Duration // total time spent in completed freezes during this boot
 
-	// For the trace.
+	// The remaining fields record causes for the trace.
 	off, frost, cutOff loss
 	startedBy          sim.EventID
-	ends               map[string]*loss    // of programs, by name
-	closed             map[int]sim.EventID // ports, in this boot
+	ends               map[string]*loss    // the most recent exit of each program, by name
+	closed             map[int]sim.EventID // the trace event that closed each port during this boot
 }
 
-// Up reports whether the machine is switched on.
+// Up reports whether the machine is powered on.
 func (m *Machine) Up() bool { return m.up }
 
-// Booted reports whether the machine is up and its init runs: before that there is nobody to log in with.
+// Booted reports whether the machine is on and init is running. Logins are not possible before then.
 func (m *Machine) Booted() bool { return m.up && m.booted }
 
-// Scope is the lifetime of the present boot; it is dead while the machine is off.
+// Scope returns the scope of the current boot. It is dead while the machine is off.
 func (m *Machine) Scope() *sim.Scope { return m.scope }
 
-// Datacenter returns where the machine stands.
+// Datacenter returns the data center that contains the machine.
 func (m *Machine) Datacenter() *Datacenter { return m.dc }
 
 // IP returns the machine's address.
 func (m *Machine) IP() string { return m.ip }
 
-// Disk returns the machine's disk, which outlives its boots.
+// Disk returns the machine's disk, which persists across boots.
 func (m *Machine) Disk() *Disk { return m.disk }
 
 // Clock returns the machine's wall clock.
 func (m *Machine) Clock() *Clock { return m.clock }
 
-// Boots returns how often the machine was switched on.
+// Boots returns how many times the machine has been powered on.
 func (m *Machine) Boots() int { return m.boots }
 
-// KernelVersion is the release of Linux on every machine, that of Ubuntu 24.04.3.
+// KernelVersion is the Linux kernel release on every machine. It is the one in Ubuntu 24.04.3.
 const KernelVersion = "6.8.0-90-generic"
 
-// BootTime returns when the present boot began.
+// BootTime returns when the current boot began.
 func (m *Machine) BootTime() sim.Time { return m.bootTime }
 
-// BootID returns the identity of the present boot, in the form of /proc/sys/kernel/random/boot_id.
+// BootID returns the ID of the current boot, in the format of /proc/sys/kernel/random/boot_id.
 func (m *Machine) BootID() string {
 	return fmt.Sprintf("%08x-%04x-4%03x-8%03x-%012x", m.dc.kernel.Seed()&0xffffffff, m.index, m.boots, m.index,
 		uint64(m.boots)<<24|uint64(m.index))
 }
 
-// touch counts a change of what an observer can see.
+// notifyChanged records a change that is visible to observers and wakes quiesced checkers.
 func (m *Machine) touch() {
 	m.dc.Stir()
 	m.dc.changes++
 	m.dc.onChange()
 }
 
-// OnBoot adds to what the machine's init does at every boot, once the boot time has passed.
+// OnBoot registers a function that the machine's init runs on every boot, once the boot time has elapsed.
 func (m *Machine) OnBoot(fn func()) { m.onBoot = append(m.onBoot, fn) }
 
-// OnShutdown sets what a clean shutdown does before the power goes off; it calls done when that is finished.
+// OnShutdown sets the function that a clean shutdown runs before powering off. fn must call done when it has finished.
 func (m *Machine) OnShutdown(fn func(done func())) { m.onShutdown = fn }
 
-// PowerOn switches the machine on; init starts after the boot time. Switching on a machine that is up does nothing.
+// PowerOn turns the machine on; init starts after the boot time. It does nothing if the machine is already on.
 func (m *Machine) PowerOn() {
 	if m.up {
 		return
@@ -255,7 +258,7 @@ func (m *Machine) PowerOn() {
 	})
 }
 
-// PowerOff takes the power away: memory is gone, with what was not yet written to the disk, and nobody is told.
+// PowerOff cuts the machine's power. Memory and data not yet written to disk are lost, and peers are not notified.
 func (m *Machine) PowerOff() {
 	if !m.up {
 		return
@@ -285,8 +288,8 @@ func (m *Machine) PowerOff() {
 	}
 }
 
-// Shutdown stops the machine as an administrator does: init ends its services, disks are synced, then the power goes
-// off and done is called. done may be nil.
+// Shutdown shuts the machine down cleanly: init stops its services, the disk is synced, and the power goes off. It then
+// calls done, which may be nil.
 func (m *Machine) Shutdown(done func()) {
 	if !m.up || m.stopping {
 		return
@@ -309,10 +312,10 @@ func (m *Machine) Shutdown(done func()) {
 	m.onShutdown(off)
 }
 
-// Stopping reports whether a clean shutdown is under way.
+// Stopping reports whether a clean shutdown is in progress.
 func (m *Machine) Stopping() bool { return m.stopping }
 
-// Freeze stops the whole machine as a paused virtual machine: it answers nothing and nothing on it runs.
+// Freeze suspends the whole machine, like pausing a VM. Nothing runs on it and it does not respond on the network.
 func (m *Machine) Freeze() {
 	if m.up && !m.frozen {
 		m.dc.net.disturb()
@@ -329,7 +332,7 @@ func (m *Machine) Freeze() {
 	}
 }
 
-// Thaw ends Freeze.
+// Thaw resumes a machine suspended by Freeze.
 func (m *Machine) Thaw() {
 	if m.up && m.frozen {
 		m.dc.net.disturb()
@@ -346,7 +349,7 @@ func (m *Machine) Thaw() {
 // Frozen reports whether the machine is frozen.
 func (m *Machine) Frozen() bool { return m.up && m.frozen }
 
-// answers reports whether the machine's network stack works.
+// isResponsive reports whether the machine's network stack is running.
 func (m *Machine) answers() bool { return m.up && !m.frozen }
 
 // Clock is a machine's wall clock.
@@ -357,21 +360,21 @@ type Clock struct {
 	setBy  sim.EventID
 }
 
-// Now returns what the clock shows.
+// Now returns the clock's current time, including any skew.
 func (c *Clock) Now() time.Time { return c.kernel.Wall(c.kernel.Now()).Add(c.skew) }
 
 // Skew makes the clock jump by d.
 func (c *Clock) Skew(d time.Duration) {
 	if d != 0 {
-		c.dc.Stir() // members of etcd compare their clocks
+		c.dc.Stir() // etcd members compare their clocks
 		c.skew, c.setBy = c.skew+d, c.kernel.Cause()
 	}
 }
 
-// SetBy returns the event that made the clock jump last, 0 if it never has.
+// SetBy returns the trace event that most recently made the clock jump, or 0 if it never has.
 func (c *Clock) SetBy() sim.EventID { return c.setBy }
 
-// SkewNow returns by how much the clock is wrong.
+// Offset returns how far the clock is ahead of the true time; it is negative if the clock is behind.
 func (c *Clock) SkewNow() time.Duration { return c.skew }
 
 // SplitAddress splits "machine:port" and strips a scheme such as https://.

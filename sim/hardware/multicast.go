@@ -2,13 +2,14 @@ package hardware
 
 import "slices"
 
-// member is a process that has joined a group of multicast.
+// multicastMember is a process that has joined a multicast group.
 type member struct {
 	process *Process
 	receive func(from *Machine, datagram any)
 }
 
-// Join has fn called in the process's scope for each datagram that another machine sends to a group.
+// Join joins a multicast group. fn is called in the process's scope for each datagram that another machine sends to the
+// group.
 func (p *Process) Join(group string, fn func(from *Machine, datagram any)) {
 	dc := p.machine.dc
 	if dc.groups == nil {
@@ -17,8 +18,8 @@ func (p *Process) Join(group string, fn func(from *Machine, datagram any)) {
 	dc.groups[group] = append(dc.groups[group], member{p, fn})
 }
 
-// Multicast sends a datagram to the processes of other machines that have joined a group. What the network loses is not
-// sent again; a machine or process that is frozen gets it later.
+// Multicast sends a datagram to the group's members on other machines. Lost datagrams are not retransmitted. A frozen
+// machine or process receives the datagram when it resumes.
 func (p *Process) Multicast(group string, datagram any) {
 	from, net := p.machine, &p.machine.dc.net
 	groups := from.dc.groups

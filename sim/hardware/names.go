@@ -10,24 +10,24 @@ import (
 	"ksim/sim"
 )
 
-// Models a name with several addresses, and how Go dials it (net/dial.go dialSerial and partialDeadline, go1.26). All
-// machines ask one caching name server, which shuffles the addresses of each answer. Leaves out: the time that a
-// question takes, caches on the machines, clients that try only the first address.
+// Models a DNS name with several addresses, and how Go dials it (net/dial.go dialSerial and partialDeadline, go1.26).
+// All machines use one caching name server, which shuffles the addresses in each response. Leaves out: query latency,
+// per-machine caches, and clients that try only the first address.
 
-// Record is the A records of a name.
+// DNSRecord holds the A records of a DNS name.
 type Record struct {
 	Addresses []string
 	TTL       time.Duration
 }
 
-// dnsName is a name that has, or had, a Record.
+// dnsName is a name's current DNSRecord together with the name server's cached response.
 type dnsName struct {
 	Record
 	cached  []string
 	expires sim.Time
 }
 
-// SetRecord changes the addresses of a name. Clients get the old ones until the cached answer expires.
+// SetRecord sets the addresses of a DNS name. Clients get the old addresses until the cached response expires.
 func (d *Datacenter) SetRecord(name string, r Record) {
 	if d.names == nil {
 		d.names = map[string]*dnsName{}
@@ -38,7 +38,7 @@ func (d *Datacenter) SetRecord(name string, r Record) {
 	d.names[name].Record = r
 }
 
-// Record returns what SetRecord has last set for a name, and whether it ever has.
+// Record returns the record most recently set for a name with SetRecord, and whether there is one.
 func (d *Datacenter) Record(name string) (r Record, known bool) {
 	if n := d.names[name]; n != nil {
 		return n.Record, true
@@ -46,8 +46,8 @@ func (d *Datacenter) Record(name string) (r Record, known bool) {
 	return Record{}, false
 }
 
-// Resolve returns the name server's answer for a name: the addresses, and how long they stay in its cache. There are
-// none for a name without a Record.
+// Resolve returns the name server's response for a name: the addresses and their remaining TTL. The result is empty for
+// a name without a record.
 func (d *Datacenter) Resolve(name string) Record {
 	n, now := d.names[name], d.kernel.Now()
 	if n == nil {
@@ -61,12 +61,12 @@ func (d *Datacenter) Resolve(name string) Record {
 	return Record{list, n.expires.Sub(now)}
 }
 
-// resolved returns the addresses to try, with their port, if addr names a Record.
+// resolveAll returns the ip:port addresses to try if the host in addr has a DNSRecord.
 func (m *Machine) resolved(addr string) []string {
 	if m.dc.names == nil {
 		return nil
 	}
-	host, port, _ := SplitAddress(addr) // the dial reports a bad address
+	host, port, _ := SplitAddress(addr) // an invalid address is reported by the dial
 	list := m.dc.Resolve(m.Lookup(host)).Addresses
 	for i := range list {
 		list[i] += ":" + strconv.Itoa(port)
@@ -74,11 +74,12 @@ func (m *Machine) resolved(addr string) []string {
 	return list
 }
 
-// leastShare is the least time that Go gives one of several addresses (net/dial.go, saneMinimum).
+// minPartialTimeout is the minimum time that Go allows for dialing each of several addresses (net/dial.go,
+// saneMinimum).
 const leastShare = 2 * time.Second
 
-// serial tries one address after the other, each for its share of the time that is left. If all fail, the error is that
-// of the first.
+// dialSerial tries the addresses in order, giving each a share of the remaining time. If all fail, it reports the first
+// error.
 func (d *dialing) serial(addresses []string, left time.Duration, routed func(*Machine), first error) {
 	share, began := left, d.process.Kernel().Now()
 	if left >= 0 {
@@ -99,11 +100,12 @@ func (d *dialing) serial(addresses []string, left time.Duration, routed func(*Ma
 	})
 }
 
-// Steering chooses the machine for a new connection. If it returns none, the packets are dropped because of that event.
+// Steering selects the machine for a new connection. If it returns nil, the packets are dropped, and dropped is the
+// trace event that explains why.
 type Steering func(from *Machine, port int) (to *Machine, dropped sim.EventID)
 
-// Steer makes an address that belongs to the network itself, as that of a cloud's load balancer does. The packets of a
-// connection go straight to the machine that was chosen for it.
+// Steer creates an address that is implemented by the network itself, like that of a cloud load balancer. A
+// connection's packets go directly to the machine that choose selects.
 func (d *Datacenter) Steer(ip string, choose Steering) {
 	if d.steered == nil {
 		d.steered = map[string]Steering{}
@@ -111,7 +113,7 @@ func (d *Datacenter) Steer(ip string, choose Steering) {
 	d.steered[ip] = choose
 }
 
-// ResetSteered resets the connections to an address and port of Steer that lead to a machine.
+// ResetSteered resets the connections to a steered ip and port that were routed to the given machine.
 func (d *Datacenter) ResetSteered(ip string, port int, to *Machine) {
 	for _, m := range d.machines {
 		for _, s := range m.owners() {

@@ -9,7 +9,7 @@ import (
 	"ksim/sim"
 )
 
-// named is a client and three servers whose addresses have the name api.
+// dnsFixture is a client and three servers that share the DNS name "api".
 type named struct {
 	k      *sim.Kernel
 	dc     *Datacenter
@@ -33,7 +33,7 @@ func newNamed(t *testing.T) *named {
 	return n
 }
 
-// outcomes dials the name many times at once, and returns the different outcomes: "10s ok", "2s failed".
+// outcomes dials the name many times concurrently and returns the distinct outcomes, such as "10s ok" and "2s failed".
 func (n *named) outcomes(t *testing.T, within time.Duration) []string {
 	var all []string
 	began, seen := n.k.Now(), map[string]bool{}

@@ -6,37 +6,38 @@ import (
 	"ksim/sim"
 )
 
-// network is the wires: latency, loss, and the faults between pairs of machines.
+// network models the links between machines: latency, packet loss and faults.
 type network struct {
 	dc        *Datacenter
 	config    NetworkConfig
 	random    *sim.Stream
-	near, far *tail               // of the latency within a zone and between zones
-	faults    map[pair]*linkFault // empty while nothing is wrong
-	wires     map[pair]wire       // that something was ever wrong with
-	cuts      int                 // isolated machines and cut pairs; 0: nothing can be held
-	frozen    int                 // machines; 0: each that has power answers
-	stalled   []*Conn             // ends whose messages a cut holds up, in order
+	near, far *tail               // latency tails within a zone and between zones
+	faults    map[pair]*linkFault // current link faults; empty while the network is healthy
+	wires     map[pair]wire       // outage history of every link that has ever had a fault
+	cuts      int                 // number of isolated machines plus cut links; if 0, nothing can be blocked
+	frozen    int                 // number of frozen machines; if 0, every powered machine responds
+	stalled   []*Conn             // connections blocked by a partition, in the order they stalled
 	free      *delivery
 	calls     sim.Spares[Call]
 	passing   passings
-	settled   sim.Time      // when something last happened that could stop what passes a proxy
-	kept      []*clientConn // whose pings are computed
-	resting   []*Conn       // whose owners leave out their pings; see Conn.Rest
+	settled   sim.Time      // time of the most recent call to cancelDirectForwards
+	kept      []*clientConn // connections whose pings are elided
+	resting   []*Conn       // connections whose owners have stopped pinging; see Conn.Quiesce
 }
 
 type pair struct{ from, to int }
 
-// linkFault is what is wrong with one direction between two machines.
+// linkFault holds the faults of one direction of the link between two machines.
 type linkFault struct {
-	cut            int // how many partitions cut it
-	reject         int // how many of them answer with resets
+	cut            int // number of partitions that cut the link
+	reject         int // number of those partitions that reject packets with a reset
 	slow           time.Duration
 	slowJitter     time.Duration
 	lossPerMillion int64
 }
 
-// loopback is the one-way time between two processes of one machine. chosen.
+// loopbackLatency is the one-way latency between two processes on the same machine. It is an estimate, not a
+// measurement.
 const loopback = 20 * time.Microsecond
 
 func newNetwork(d *Datacenter, config NetworkConfig) network {
@@ -52,7 +53,7 @@ func (n *network) fault(from, to *Machine) *linkFault {
 	return n.faults[pair{from.index, to.index}]
 }
 
-// cut reports whether nothing that from sends reaches to.
+// isCut reports whether all packets from one machine to the other are dropped.
 func (n *network) cut(from, to *Machine) bool {
 	if n.cuts == 0 || from == to {
 		return false
@@ -64,13 +65,13 @@ func (n *network) cut(from, to *Machine) bool {
 	return f != nil && f.cut > 0
 }
 
-// rejects reports whether a firewall between the two answers with resets.
+// rejects reports whether a firewall between the two machines responds with resets.
 func (n *network) rejects(from, to *Machine) bool {
 	f := n.fault(from, to)
 	return f != nil && f.reject > 0
 }
 
-// latency returns what a message takes at least between two machines while nothing is wrong.
+// latency returns the base one-way latency between two machines, without jitter or faults.
 func (n *network) latency(from, to *Machine) time.Duration {
 	if from == to {
 		return loopback
@@ -81,12 +82,12 @@ func (n *network) latency(from, to *Machine) time.Duration {
 	return n.config.Latency
 }
 
-// apart reports whether the latency between zones applies to two machines.
+// isCrossZone reports whether the inter-zone latency applies between two machines.
 func (n *network) apart(from, to *Machine) bool {
 	return n.config.BetweenZones > 0 && from.Zone != to.Zone
 }
 
-// delay draws how long one message takes, retransmissions included.
+// delay returns a random delivery time for one message, including retransmissions.
 func (n *network) delay(from, to *Machine) time.Duration {
 	if from == to {
 		return loopback
@@ -94,7 +95,7 @@ func (n *network) delay(from, to *Machine) time.Duration {
 	return n.disturbed(n.latency(from, to), from, to)
 }
 
-// disturbed adds to the latency between two machines what jitter, faults and losses cost one message.
+// deliveryTime adds the effects of jitter, faults and retransmissions to the base latency d of one message.
 func (n *network) disturbed(d time.Duration, from, to *Machine) time.Duration {
 	d, loss := n.hindered(d, from, to)
 	for rto := retransmit; loss > 0 && rto < time.Minute && n.random.Chance(loss); rto *= 2 {
@@ -103,8 +104,8 @@ func (n *network) disturbed(d time.Duration, from, to *Machine) time.Duration {
 	return d
 }
 
-// hindered adds the tail, jitter and faults to the latency between two machines, and returns the share of packets that
-// are lost, per million.
+// sampleLink adds the latency tail, jitter and faults to the base latency d. It also returns the link's packet loss
+// rate per million.
 func (n *network) hindered(d time.Duration, from, to *Machine) (takes time.Duration, loss int64) {
 	switch {
 	case n.near == nil && n.far == nil || from == to:
@@ -127,12 +128,12 @@ func (n *network) hindered(d time.Duration, from, to *Machine) (takes time.Durat
 	return d, loss
 }
 
-// Reaches reports, to observers, whether what one machine sends arrives at another now.
+// Reaches reports whether packets from one machine currently arrive at another. It is for observers only.
 func (d *Datacenter) Reaches(from, to *Machine) bool {
 	return from.answers() && to.answers() && !d.net.cut(from, to)
 }
 
-// faultOf returns the fault record of a direction, making it if needed.
+// ensureFault returns the fault record for one direction of a link, creating it if needed.
 func (n *network) faultOf(from, to *Machine) *linkFault {
 	key := pair{from.index, to.index}
 	f := n.faults[key]
@@ -143,7 +144,7 @@ func (n *network) faultOf(from, to *Machine) *linkFault {
 	return f
 }
 
-// Isolate cuts a machine from every other one.
+// Isolate disconnects a machine from all other machines.
 func (d *Datacenter) Isolate(m *Machine) {
 	if !m.isolated {
 		d.net.disturb()
@@ -156,7 +157,8 @@ func (d *Datacenter) Isolate(m *Machine) {
 // Isolated reports whether the machine is isolated.
 func (m *Machine) Isolated() bool { return m.isolated }
 
-// Cut loses everything that from sends to to, until Heal. With reject connections are reset and refused instead.
+// Cut drops all packets in one direction between two machines until Heal. If reject is true, connections are reset and
+// refused instead.
 func (d *Datacenter) Cut(from, to *Machine, reject bool) {
 	if from == to {
 		return
@@ -174,7 +176,7 @@ func (d *Datacenter) Cut(from, to *Machine, reject bool) {
 	}
 }
 
-// SlowLink adds latency, and jitter up to that much, to what from sends to to.
+// SlowLink adds a fixed latency and random jitter to one direction between two machines.
 func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) {
 	d.net.disturb()
 	f := d.net.faultOf(from, to)
@@ -182,7 +184,7 @@ func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) 
 	d.net.slow(from, to, latency+jitter)
 }
 
-// slow notes why messages of one direction take that much longer.
+// recordSlowdown records the current trace cause as the reason for an extra delay in one direction of a link.
 func (n *network) slow(from, to *Machine, delay time.Duration) {
 	w := n.wires[pair{from.index, to.index}]
 	if w.slow.until != lasting || delay > w.delay {
@@ -191,14 +193,16 @@ func (n *network) slow(from, to *Machine, delay time.Duration) {
 	n.wires[pair{from.index, to.index}] = w
 }
 
-// DropLink loses that share of the messages that from sends to to; TCP sends them again, later.
+// DropLink drops the given number of messages per million in one direction between two machines. TCP retransmits them
+// later.
 func (d *Datacenter) DropLink(from, to *Machine, perMillion int64) {
 	d.net.disturb()
 	d.net.faultOf(from, to).lossPerMillion = perMillion
 	d.net.slow(from, to, retransmit*time.Duration(perMillion)/time.Duration(max(1_000_000-perMillion, 1)))
 }
 
-// Heal ends the network faults that touch one of the machines, all if none is named. What was held flows again.
+// Heal removes the network faults that involve any of the given machines, or all faults if none is given. Blocked
+// messages are then delivered.
 func (d *Datacenter) Heal(machines ...*Machine) {
 	d.net.disturb()
 	touched := make([]bool, len(d.machines))
@@ -212,7 +216,7 @@ func (d *Datacenter) Heal(machines ...*Machine) {
 			d.net.cuts--
 		}
 	}
-	for key, f := range d.net.faults { // any order: each pair by itself
+	for key, f := range d.net.faults { // any order: each link is healed independently
 		if len(machines) == 0 || touched[key.from] || touched[key.to] {
 			d.net.cuts -= f.cut
 			delete(d.net.faults, key)
@@ -225,19 +229,19 @@ func (d *Datacenter) Heal(machines ...*Machine) {
 	d.net.flush()
 }
 
-// resetBetween resets every connection between two machines, as a rejecting firewall does with the next packet.
+// resetBetween resets every connection between two machines, as a rejecting firewall would on the next packet.
 func (d *Datacenter) resetBetween(a, b *Machine) {
 	for _, s := range a.owners() {
 		s.resetTo(b, "")
 	}
 }
 
-// Impaired reports whether the machine has a fault of its network, disk or clock.
+// Impaired reports whether the machine has a network, disk or clock fault.
 func (m *Machine) Impaired() bool {
 	if m.isolated || m.disk.full || m.disk.slow > 0 || m.clock.skew != 0 {
 		return true
 	}
-	for link := range m.dc.net.faults { // any order: one match is enough
+	for link := range m.dc.net.faults { // any order: the loop only checks whether any link matches
 		if link.from == m.index || link.to == m.index {
 			return true
 		}

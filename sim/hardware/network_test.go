@@ -9,14 +9,14 @@ import (
 	"ksim/sim"
 )
 
-// line is a connection on which b sends a what it is told to.
+// connFixture is a connection over which machine b sends numbered messages to machine a.
 type line struct {
 	*testing.T
 	k    *sim.Kernel
 	dc   *Datacenter
 	a, b *Machine
-	out  *Conn // b's end
-	got  []any // by a
+	out  *Conn // machine b's end of the connection
+	got  []any // messages received by machine a
 	sent int
 }
 
@@ -37,7 +37,7 @@ func newLine(t *testing.T) *line {
 	return l
 }
 
-// send sends so many messages, one each period, and returns how many have come in all once the last had the time.
+// send sends n messages, one per period, waits for delivery and returns the total number received so far.
 func (l *line) send(n int, period time.Duration) int {
 	for range n {
 		l.sent++
@@ -52,7 +52,7 @@ func (l *line) send(n int, period time.Duration) int {
 }
 
 func TestAConnectionWhoseAcknowledgementsAreLostStops(t *testing.T) {
-	for name, c := range map[string]struct { // any order: each by itself
+	for name, c := range map[string]struct { // any order: the test cases are independent
 		period  time.Duration
 		arrives int
 	}{

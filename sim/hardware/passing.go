@@ -2,19 +2,21 @@ package hardware
 
 import "ksim/sim"
 
-// passing is a frame that was sent to a proxy, which sends it on. While nothing is wrong both ways are known when it
-// is sent, so that it is one event, at its end. What could stop or delay it at the proxy calls settle first, which
-// has every frame that has not come there yet arrive there as any other: the outcome is the same to the nanosecond.
+// directForward is a frame that passes through a proxy in a single event. While the network is healthy, both hops are
+// known at send time, so only the final delivery is scheduled. Anything that could stop or delay the frame at the proxy
+// first calls cancelDirectForwards, which reschedules the frames that have not reached the proxy yet. The timing is
+// identical either way.
 type passing struct {
 	delivery *delivery
 	timer    sim.Timer
 	cause    sim.EventID
-	proxy    *Conn    // the end that it comes to first
-	at       sim.Time // when it comes there
-	before   sim.Time // arrival at the last end before it was sent
+	proxy    *Conn    // the proxy's end of the first hop
+	at       sim.Time // when the frame reaches the proxy
+	before   sim.Time // the destination's lastArrival before this frame was sent
 }
 
-// passings are those on their way, in the order in which they were sent; those before first are beyond their proxy.
+// directForwardQueue holds the direct forwards in flight, in send order. Entries before index first have already passed
+// their proxy.
 type passings struct {
 	list  []passing
 	first int
@@ -31,21 +33,22 @@ func (q *passings) push(p passing, now sim.Time) {
 	q.list = append(q.list, p)
 }
 
-// passes reports whether what arrives next at an end will go on from there without delay, as far as one can know. What
-// was sent before and stops at the end must not be overtaken.
+// canForwardDirectly reports whether the next frame arriving at c can skip its stop at the proxy. It must not overtake
+// an earlier frame that does stop there.
 func (n *network) passes(c *Conn) bool {
 	next, now := c.next, n.dc.kernel.Now()
 	return next != nil && c.staged < now && n.settled < now && !next.closed && !next.peer.closed && c.scope.Alive() &&
 		!c.scope.Frozen() && (n.frozen == 0 || next.peer.machine.answers()) && n.clear(next.machine, next.peer.machine)
 }
 
-// clear reports whether nothing is wrong on the way from one machine to another and back.
+// isHealthy reports whether the link between two machines is free of faults in both directions.
 func (n *network) clear(from, to *Machine) bool {
 	return n.cuts == 0 && len(n.faults) == 0 ||
 		!n.cut(from, to) && n.fault(from, to) == nil && n.fault(to, from) == nil
 }
 
-// pass sends a frame through the proxy whose end it comes to at the time of that end's arrival.
+// forwardDirectly schedules a frame's delivery at the far side of a proxy, as if it reached the proxy at
+// proxy.lastArrival.
 func (n *network) pass(proxy *Conn, d *delivery) {
 	from := proxy.next
 	to, at := from.peer, proxy.arrival
@@ -61,13 +64,13 @@ func (n *network) pass(proxy *Conn, d *delivery) {
 	n.passing.push(p, n.dc.kernel.Now())
 }
 
-// settle has what is on its way to a proxy stop there.
+// cancelDirectForwards reschedules every frame that has not reached its proxy yet, so that it stops there.
 func (n *network) settle() {
 	k := n.dc.kernel
 	now, cause := k.Now(), k.Cause()
 	n.settled = now
 	list := n.passing.list[n.passing.first:]
-	for i := len(list) - 1; i >= 0; i-- { // backwards: each takes back what it did to the last end's arrival
+	for i := len(list) - 1; i >= 0; i-- { // iterate backward to undo each change to the destination's lastArrival
 		if p := &list[i]; p.at <= now || !p.timer.Stop() {
 			p.proxy = nil
 		} else {

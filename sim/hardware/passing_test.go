@@ -13,7 +13,7 @@ import (
 	"ksim/sim"
 )
 
-// relay joins each connection to port 80 of its machine with one to "server:80", by forward.
+// startProxy starts a proxy that joins each connection on port 80 to a new connection to "server:80", using forward.
 func relay(t *testing.T, m *Machine, forward func(from, to *Conn), note func(what string)) *Process {
 	return m.Start("relay", func(p *Process) {
 		_, err := p.Listen(80, func(client *Conn) {
@@ -47,7 +47,7 @@ type met struct {
 	at   sim.Time
 }
 
-// rig is a client, a proxy and a server, and what each of them has met and when.
+// proxyFixture is a client, a proxy and a server, with a timed log of what each has observed.
 type rig struct {
 	k         *sim.Kernel
 	dc        *Datacenter
@@ -69,8 +69,8 @@ func newRig(t *testing.T, forward func(from, to *Conn)) *rig {
 	return r
 }
 
-// note writes down what happened, and why. Why a silent connection was given up is left out: that is found out by
-// following its proxies, and the one that forwards stepwise is not known as such.
+// record logs an observation and its trace cause. The cause is omitted for lost and closed connections, because finding
+// it requires following proxies, and forwardStepwise is not recognized as one.
 func (r *rig) note(what string) {
 	if !strings.HasSuffix(what, ErrConnectionLost.Error()) && !strings.HasSuffix(what, ErrClosed.Error()) {
 		what += fmt.Sprintf(" because of %d", r.k.Cause())
@@ -78,7 +78,7 @@ func (r *rig) note(what string) {
 	r.log = append(r.log, met{what, r.k.Now()})
 }
 
-// start starts what does not run.
+// start starts any machine or process that is not running.
 func (r *rig) start(t *testing.T, forward func(from, to *Conn)) {
 	for i, m := range r.dc.Machines() {
 		m.PowerOn()
@@ -107,7 +107,7 @@ func (r *rig) start(t *testing.T, forward func(from, to *Conn)) {
 	}
 }
 
-// act does one thing that may happen to a connection.
+// applyAction performs the numbered action: sending a message, injecting a fault or repairing all faults.
 func (r *rig) act(t *testing.T, what int, forward func(from, to *Conn)) {
 	machines := r.dc.Machines()
 	m := machines[what%3]
@@ -148,7 +148,8 @@ func (r *rig) act(t *testing.T, what int, forward func(from, to *Conn)) {
 	}
 }
 
-// stepwise forwards as if nobody knew that it is a proxy: each frame stops there, and pings are sent.
+// forwardStepwise forwards frames without the proxy optimizations: every frame stops at the proxy, and pings are really
+// sent.
 func stepwise(from, to *Conn) { from.deliverTo((*forwarder)(to)) }
 
 func TestWhatIsComputedEndsAsWhatIsSent(t *testing.T) {
@@ -183,7 +184,7 @@ func TestWhatIsComputedEndsAsWhatIsSent(t *testing.T) {
 			slices.SortStableFunc(r.log, func(a, b met) int { return strings.Compare(a.what, b.what) })
 		}
 		require.Len(t, logs[1], len(logs[0]), "seed %d", seed)
-		for i, one := range logs[0] { // the answer to a ping that was on its way may come later by a round trip
+		for i, one := range logs[0] { // the response to a ping that was in flight may arrive one round trip later
 			other := logs[1][i]
 			require.Equal(t, one.what, other.what, "seed %d", seed)
 			require.LessOrEqual(t, other.at.Sub(one.at).Abs(), 5*time.Millisecond, "seed %d: %s", seed, one.what)

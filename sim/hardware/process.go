@@ -10,33 +10,33 @@ import (
 	"ksim/sim"
 )
 
-// Process is an operating-system process: what a component runs as. Its scope ends with it.
+// Process is an operating system process that a component runs in. Its scope is killed when it exits.
 type Process struct {
 	Name string
 	PID  int
-	// Source is the address of the pod whose network the process uses; "": it uses the machine's.
+	// Source is the IP address of the pod whose network the process uses, or "" for the host network.
 	Source string
-	// Protocol is what the filter takes the process's connections for; "": TCP.
+	// Protocol is the protocol that the packet filter sees for the process's connections; "" means TCP.
 	Protocol string
 
 	machine *Machine
 	scope   *sim.Scope
 	alive   bool
-	stopped bool // SIGSTOP
+	stopped bool // paused by SIGSTOP
 	since   sim.Time
 	started sim.Time
 	onTerm  func()
-	isInit  bool // the first process of a container
-	routine bool // see StartRoutine
+	isInit  bool // the process is PID 1 of a container
+	routine bool // the process is a periodic check; see StartRoutine
 	waiters []exitWaiter
 	status  ExitStatus
 	sockets Sockets
 	view    any
-	root    string // of the container that it is in
+	root    string // root directory of the process's container; "" outside a container
 	mounts  []Mount
-	changed bool // it is in the data centre's list
+	changed bool // the process is already in Datacenter.changed
 
-	// For the trace.
+	// The remaining fields record causes for the trace.
 	pause, end, trouble loss
 	needs               []func(since sim.Time) sim.EventID
 	asked               bool
@@ -47,8 +47,8 @@ type exitWaiter struct {
 	fn    func(ExitStatus)
 }
 
-// ExitStatus is how a process ended. Code is as a shell shows it: 137 for SIGKILL, 143 for SIGTERM; -1: its machine
-// lost power.
+// ExitStatus describes how a process ended. Code is the status that a shell would show, such as 137 for SIGKILL and 143
+// for SIGTERM, or -1 if the machine lost power.
 type ExitStatus struct {
 	Code int
 	Why  string
@@ -57,7 +57,7 @@ type ExitStatus struct {
 // Signal is a POSIX signal.
 type Signal int
 
-// The signals that ksim knows.
+// The signals that ksim models.
 const (
 	SIGTERM Signal = iota
 	SIGKILL
@@ -65,22 +65,23 @@ const (
 	SIGCONT
 )
 
-// execTime is how long it takes from fork to main. chosen.
+// execTime is the time from fork until main starts. It is an estimate, not a measurement.
 const execTime = time.Millisecond
 
-// Start starts a process; main runs as a callback in its scope. On a machine that is off the process is dead at once.
+// Start starts a process and runs main as a callback in its scope. If the machine is off, the returned process is
+// already dead.
 func (m *Machine) Start(name string, main func(*Process)) *Process {
 	return m.start(&Process{Name: name}, &m.processes, main)
 }
 
-// Visit starts a process that observers have put on the machine. It has the machine's power and network, but is not
-// among its Processes: nobody there can see it, or send it a signal.
+// StartHidden starts a process on behalf of an observer. It depends on the machine's power and network but is not
+// listed by Processes, so nothing on the machine can see or signal it.
 func (m *Machine) Visit(name string, main func(*Process)) *Process {
 	return m.start(&Process{Name: name}, &m.hidden, main)
 }
 
-// StartRoutine starts a short process of a periodic check. It is not among the machine's Processes, and its start and
-// end do not count as something that happens (Stir).
+// StartRoutine starts a short-lived process for a periodic check. It is not listed by Processes, and its start and exit
+// do not wake quiesced checkers (see Datacenter.Wake).
 func (m *Machine) StartRoutine(name string, main func(*Process)) *Process {
 	return m.start(&Process{Name: name, routine: true}, &m.hidden, main)
 }
@@ -111,38 +112,38 @@ func (m *Machine) start(p *Process, list *[]*Process, main func(*Process)) *Proc
 	return p
 }
 
-// Processes returns the running processes in the order of their start.
+// Processes returns the running processes in the order they started.
 func (m *Machine) Processes() []*Process { return m.processes }
 
-// Machine returns where the process runs.
+// Machine returns the machine that the process runs on.
 func (p *Process) Machine() *Machine { return p.machine }
 
-// Scope returns the process's lifetime.
+// Scope returns the scope that is killed when the process exits.
 func (p *Process) Scope() *sim.Scope { return p.scope }
 
-// Kernel returns the kernel.
+// Kernel returns the simulation kernel.
 func (p *Process) Kernel() *sim.Kernel { return p.scope.Kernel() }
 
 // Started returns when the process was started.
 func (p *Process) Started() sim.Time { return p.started }
 
-// Alive reports whether the process has not ended.
+// Alive reports whether the process has not exited.
 func (p *Process) Alive() bool { return p.alive }
 
 // Stopped reports whether the process is stopped by SIGSTOP.
 func (p *Process) Stopped() bool { return p.stopped }
 
-// StoppedSince returns when the process got its last SIGSTOP, and why; 0 if it got none.
+// StoppedSince returns the time and trace cause of the process's most recent SIGSTOP, or zeros if there was none.
 func (p *Process) StoppedSince() (at sim.Time, cause sim.EventID) { return p.since, p.pause.by }
 
-// Go starts a simulated thread of the process.
+// Go starts a simulated thread in the process.
 func (p *Process) Go(name string, body func(*sim.Proc)) *sim.Proc { return p.scope.Go(name, body) }
 
-// Publish sets what observers (user interface, expectations, reports) see of the process's inside; components must not
-// read one another's.
+// Publish sets the view of the process's internal state that observers (the UI, expectations and reports) see.
+// Simulated components must not read each other's views.
 func (p *Process) Publish(view any) { p.view = view }
 
-// Changed tells observers that what the process published has changed.
+// Changed notifies observers that the process's published view has changed.
 func (p *Process) Changed() {
 	if !p.changed {
 		p.changed = true
@@ -151,7 +152,7 @@ func (p *Process) Changed() {
 	}
 }
 
-// View returns what the process published, nil once it has ended.
+// View returns the value set by Publish, or nil once the process has exited.
 func (p *Process) View() any {
 	if !p.alive {
 		return nil
@@ -159,7 +160,7 @@ func (p *Process) View() any {
 	return p.view
 }
 
-// Exit ends the process: its scope dies, its connections are reset, and who waits for it is told.
+// Exit terminates the process. Its scope is killed, its connections are reset and its waiters are notified.
 func (p *Process) Exit(code int, why string) {
 	if !p.alive {
 		return
@@ -187,16 +188,16 @@ func (p *Process) Exit(code int, why string) {
 	p.ended(ExitStatus{Code: code, Why: why})
 }
 
-// ended does what the operating system does after the end of a process.
+// cleanUp does the operating system's cleanup after a process has exited.
 func (p *Process) ended(status ExitStatus) {
 	p.alive, p.status = false, status
-	// many keep a dead process, and would keep all its memory with it
+	// Drop references, since dead processes are often retained and would keep this memory alive.
 	p.view = nil
 	p.onTerm = nil
 	p.needs = nil
 	p.sockets.abandon()
 	if p.machine.listeners != nil {
-		for _, l := range p.machine.listeners { // any order: deletes what belongs to the dead process
+		for _, l := range p.machine.listeners { // any order: each listener of the dead process is closed independently
 			if l.process == p {
 				l.Close()
 			}
@@ -209,7 +210,7 @@ func (p *Process) ended(status ExitStatus) {
 	}
 }
 
-// Wait has fn called in scope s when the process has ended, at once if it has.
+// Wait calls fn in scope s when the process exits, or right away if it already has.
 func (p *Process) Wait(s *sim.Scope, fn func(ExitStatus)) {
 	if !p.alive {
 		s.After(0, "wait", func() { fn(p.status) })
@@ -218,22 +219,23 @@ func (p *Process) Wait(s *sim.Scope, fn func(ExitStatus)) {
 	p.waiters = append(p.waiters, exitWaiter{s, fn})
 }
 
-// OnTerm sets what the process does on SIGTERM; without it SIGTERM ends the process with 143, or with 2 if it is the
-// first of a container.
+// OnTerm sets the process's SIGTERM handler. Without one, SIGTERM terminates the process with status 143, or 2 if it is
+// PID 1 of a container.
 func (p *Process) OnTerm(fn func()) { p.onTerm = fn }
 
-// StartInit is Start for the first process of a container. The kernel keeps a signal from ending that one, so a program
-// in Go that does not handle SIGTERM ends itself with status 2 (runtime/signal_unix.go dieFromSignal, go1.26).
+// StartInit is like Start but for PID 1 of a container. The kernel does not let an unhandled signal terminate PID 1, so
+// a Go program without a SIGTERM handler exits by itself with status 2 (runtime/signal_unix.go dieFromSignal, go1.26).
 func (m *Machine) StartInit(name string, main func(*Process)) *Process {
 	p := m.Start(name, main)
 	p.isInit = true
 	return p
 }
 
-// IsInit reports whether the process is the first of a container.
+// IsInit reports whether the process is PID 1 of a container.
 func (p *Process) IsInit() bool { return p.isInit }
 
-// Signal sends the process a signal. SIGTERM is handled by the process itself, so not before SIGCONT if it is stopped.
+// Signal sends a signal to the process. SIGTERM is handled by the process itself, so a stopped process handles it only
+// after SIGCONT.
 func (p *Process) Signal(sig Signal) {
 	if !p.alive {
 		return
@@ -270,17 +272,17 @@ func (p *Process) Signal(sig Signal) {
 	}
 }
 
-// Mount is a directory or file of the machine that a container has under a path of its own.
+// Mount maps the file or directory Host on the machine to Path inside a container.
 type Mount struct{ Path, Host string }
 
-// Contain has the process see the files of a container: what is mounted, and below root, a directory of the machine,
-// all else. Only programs that ask HostPath heed it.
+// Contain gives the process a container's file system: the given mounts, with all other paths under the host directory
+// root. It affects only code that resolves paths with HostPath.
 func (p *Process) Contain(root string, mounts []Mount) { p.root, p.mounts = root, mounts }
 
 // Contained reports whether the process is in a container.
 func (p *Process) Contained() bool { return p.root != "" }
 
-// ReadFile returns the bytes of a file under the path that the process knows. Errors: as os.ReadFile words them, around
+// ReadFile reads the file at a path as the process sees it. Errors are formatted like those of os.ReadFile and wrap
 // ErrNotExist.
 func (p *Process) ReadFile(path string) ([]byte, error) {
 	text, err := p.machine.disk.ReadFile(p.HostPath(path))
@@ -290,7 +292,7 @@ func (p *Process) ReadFile(path string) ([]byte, error) {
 	return text, nil
 }
 
-// HostPath returns where on the machine's disk a path of the process lies.
+// HostPath translates a path as the process sees it to a path on the machine's disk.
 func (p *Process) HostPath(path string) string {
 	if p.root == "" || path == "" {
 		return path
@@ -298,7 +300,8 @@ func (p *Process) HostPath(path string) string {
 	return HostPath(p.root, p.mounts, path)
 }
 
-// HostPath returns where on a machine's disk a path of a container lies, as Process.Contain knows it.
+// HostPath translates a path inside a container to a path on the machine's disk. See Process.Contain for root and
+// mounts.
 func HostPath(root string, mounts []Mount, path string) string {
 	found, host := "", root+path
 	for _, m := range mounts {
@@ -310,19 +313,21 @@ func HostPath(root string, mounts []Mount, path string) string {
 	return host
 }
 
-// Output is a line that a program has written about itself. It is worded when somebody reads it; "": there is none.
+// LogEntry is one line of a program's log. Line is formatted only when it is read; an empty result means that there is
+// no line.
 type Output struct {
 	T    sim.Time
-	At   time.Time // by the machine's clock
+	At   time.Time // wall-clock time according to the machine's clock
 	PID  int
 	Line fmt.Stringer
 }
 
-// maxOutput bounds what is kept of a program; the oldest half goes first. chosen.
+// maxLogEntries limits the log lines kept per program. When it is reached, the older half is dropped. The value is
+// arbitrary.
 const maxOutput = 4000
 
-// Log writes a line to the process's log, which the machine keeps when the process ends: containerd in a file, systemd
-// in its journal.
+// Log appends a line to the process's log. The machine keeps the log after the process exits, as containerd does in a
+// file and systemd in its journal.
 func (p *Process) Log(line fmt.Stringer) { p.keep(&p.machine.outputs, line) }
 
 func (p *Process) keep(by *map[string][]Output, line fmt.Stringer) {
@@ -336,14 +341,15 @@ func (p *Process) keep(by *map[string][]Output, line fmt.Stringer) {
 	(*by)[p.Name] = append(lines, Output{p.Kernel().Now(), p.machine.Clock().Now(), p.PID, line})
 }
 
-// words are a line that is worded already.
+// literalLine is a log line that is already formatted.
 type words string
 
 func (w words) String() string { return string(w) }
 
-// Outputs returns what programs of that name have logged on the machine, oldest first; it must not be changed.
+// Logs returns the lines logged on the machine by programs with the given name, oldest first. The caller must not
+// modify the slice.
 func (m *Machine) Outputs(name string) []Output { return m.outputs[name] }
 
-// LastWords returns why programs of that name have ended by themselves with an error, oldest first; it must not be
-// changed. Those that Log have written it there, too.
+// ExitErrors returns the error messages with which programs of the given name have exited, oldest first. The caller
+// must not modify the slice. Programs that use Log have also logged these messages.
 func (m *Machine) LastWords(name string) []Output { return m.lastWords[name] }

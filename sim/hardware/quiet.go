@@ -7,32 +7,33 @@ import (
 	"ksim/sim"
 )
 
-// Who checks again and again whether a component works finds the same each time while nothing happens. Such a checker
-// rests: its checks are left out, as the pings of a sound connection are. What could change what it finds calls Stir:
-// power, the start, the end and the signals of a process, faults of the network and of disks, what the members of etcd
-// decide among themselves. From there on checks are made.
+// Health checks of an idle cluster always give the same result, so a checker can quiesce: it skips its checks, just as
+// pings are elided on a healthy connection. Anything that could change the result calls Wake, which resumes the checks.
+// That includes power changes, process starts, exits and signals, network and disk faults, and etcd state changes such
+// as elections.
 
-// Checker is who checks something periodically.
+// Checker is a periodic check that can be suspended while the cluster is idle.
 type Checker interface {
-	// Resume has the checks go on, in their rhythm.
+	// Resume restarts the checks on their original schedule.
 	Resume()
 }
 
-// resting is a checker that waits for Stir, and why it last checked.
+// quiescedChecker is a checker that is waiting to be woken, with the trace cause of its last check.
 type resting struct {
 	checker Checker
 	cause   sim.EventID
 }
 
-// settling is how long after the last thing that happened everybody checks. chosen: what that leads to by itself, such
-// as an election, is over by then or has made something else happen.
+// settleTime is how long checkers stay active after the most recent Wake. A heuristic: by then any consequence, such as
+// an election, has either finished or caused another Wake.
 const settling = 10 * time.Second
 
-// steadyLatency is how long a packet or a sync may take where checkers rest: where it takes longer, a check may fail by
-// chance. chosen.
+// maxSteadyLatency is the highest packet or fsync latency at which checkers may quiesce. A heuristic: above it, a check
+// could fail by chance.
 const steadyLatency = 50 * time.Millisecond
 
-// Rest reports whether a checker that has just found all well may leave out its checks until Resume is called.
+// Quiesce reports whether a checker whose check has just succeeded may skip its checks. If so, c.Resume is called on
+// the next Wake.
 func (d *Datacenter) Rest(c Checker) bool {
 	if d.kernel.Now().Sub(d.stirred) < settling || d.net.cuts > 0 || len(d.net.faults) > 0 || d.net.unsteady() ||
 		slices.ContainsFunc(d.machines, (*Machine).strained) {
@@ -42,19 +43,20 @@ func (d *Datacenter) Rest(c Checker) bool {
 	return true
 }
 
-// OnStir has the next Stir call c.Resume, once.
+// OnWake registers c.Resume to be called once, on the next Wake.
 func (d *Datacenter) OnStir(c Checker) { d.resting = append(d.resting, resting{c, d.kernel.Cause()}) }
 
-// unsteady reports whether a packet may take long without a fault.
+// hasHighLatency reports whether a packet can take longer than maxSteadyLatency even without a fault.
 func (n *network) unsteady() bool {
 	c := &n.config
 	return c.LossPerMillion > 0 || max(c.Latency+n.near.longest(), c.BetweenZones+n.far.longest())+c.Jitter > steadyLatency
 }
 
-// strained reports whether what runs on the machine may have to wait for its disk.
+// hasDiskTrouble reports whether the machine's disk is full or slow enough to delay its programs.
 func (m *Machine) strained() bool { return m.disk.full || m.disk.LongestSync() > steadyLatency }
 
-// Stir has those that rest check again. It is called before what nobody is told of, so that they see it happen.
+// Wake resumes all quiesced checkers. It is called before any change that they would not otherwise be notified of, so
+// that they observe it.
 func (d *Datacenter) Stir() {
 	k := d.kernel
 	d.stirred = k.Now()
@@ -70,5 +72,5 @@ func (d *Datacenter) Stir() {
 	k.Because(cause)
 }
 
-// Stir says that something has happened inside the process that may change what others find when they check it.
+// Wake signals that the process's state has changed in a way that health checks may detect. See Datacenter.Wake.
 func (p *Process) Stir() { p.machine.dc.Stir() }

@@ -11,7 +11,7 @@ type sleeper struct{ woken int }
 
 func (s *sleeper) Resume() { s.woken++ }
 
-// Whatever could change what a checker finds wakes it, and keeps it awake for a while.
+// Anything that could change a check's result wakes the checker and keeps it active for settleTime.
 func TestCheckersRestUntilSomethingHappens(t *testing.T) {
 	happenings := map[string]func(d *Datacenter, b *Machine, p *Process){
 		"power off":         func(_ *Datacenter, b *Machine, _ *Process) { b.PowerOff() },
@@ -54,7 +54,7 @@ func TestCheckersRestUntilSomethingHappens(t *testing.T) {
 	}
 }
 
-// Where a check may fail without a fault nobody rests.
+// Checkers do not quiesce if a check could fail without a fault.
 func TestCheckersOfAnUnsteadyDatacenterNeverRest(t *testing.T) {
 	for _, config := range []NetworkConfig{{LossPerMillion: 1}, {Latency: time.Second}, {BetweenZones: time.Second},
 		{Latency: time.Millisecond, Jitter: time.Second}} {

@@ -10,22 +10,22 @@ import (
 	"ksim/sim"
 )
 
-// Sockets are the connections of one owner: an operating-system process, or a container.
+// Sockets holds the connections of one owner, which is a process or a container.
 type Sockets struct {
 	machine *Machine
 	scope   *sim.Scope
 	ends    []*Conn
-	process *Process // nil: a container's
+	process *Process // the owning process; nil for a container
 }
 
-// NewSockets makes those of a container, in whose scope its side of connections is called.
+// NewSockets returns the socket set for a container. Callbacks on its connections run in the given scope.
 func (m *Machine) NewSockets(scope *sim.Scope) *Sockets {
 	s := &Sockets{machine: m, scope: scope}
 	m.sockets = append(m.sockets, s)
 	return s
 }
 
-// Close is what the kernel does when the container has ended: its connections are reset, if the machine still runs.
+// Close cleans up after a container has exited. Its connections are reset if the machine is still running.
 func (s *Sockets) Close() {
 	if i := slices.Index(s.machine.sockets, s); i >= 0 {
 		s.machine.sockets = slices.Delete(s.machine.sockets, i, i+1)
@@ -46,7 +46,7 @@ func (s *Sockets) abandon() {
 	}
 }
 
-// owners returns all on a machine that have connections.
+// allSockets returns the socket sets of all processes and containers on the machine.
 func (m *Machine) owners() []*Sockets {
 	all := make([]*Sockets, 0, len(m.processes)+len(m.hidden)+len(m.sockets))
 	for _, list := range [...][]*Process{m.processes, m.hidden} {
@@ -57,7 +57,8 @@ func (m *Machine) owners() []*Sockets {
 	return append(all, m.sockets...)
 }
 
-// resetTo resets the connections to a machine: those that were dialled to an address, or all if that is "".
+// resetTo resets the connections to machine m. If dialedAddr is not "", only connections dialed to that address are
+// reset.
 func (s *Sockets) resetTo(m *Machine, dialled string) {
 	for _, c := range append([]*Conn(nil), s.ends...) {
 		if c.peer.machine == m && (dialled == "" || c.remote == dialled) {
@@ -68,17 +69,17 @@ func (s *Sockets) resetTo(m *Machine, dialled string) {
 	}
 }
 
-// Socket is what listens at an address and port.
+// Socket is the listener at an address and port.
 type Socket struct {
-	Owner  *Sockets // nil: nobody listens
+	Owner  *Sockets // nil if nothing is listening
 	Accept func(*Conn)
 }
 
-// Subnet says what listens at an address behind a machine, and beside the processes at the machine's own (address "").
-// known is false when nobody has the address.
+// Subnet looks up the listener at an address in a machine's subnet. Address "" means the machine's own address, for
+// ports that no process listens on. known is false if the address is unassigned.
 type Subnet func(address string, port int) (s Socket, known bool)
 
-// Route has the network bring packets for a range of addresses to the machine, as it does for the pods of a node.
+// Route routes an address range to the machine, like a node's pod CIDR.
 func (m *Machine) Route(prefix netip.Prefix, behind Subnet) {
 	prefix = prefix.Masked()
 	sim.Assert(m.dc.subnets[prefix] == nil, "%s lies behind two machines", prefix)
@@ -88,7 +89,7 @@ func (m *Machine) Route(prefix netip.Prefix, behind Subnet) {
 	}
 }
 
-// routeTo returns the machine that an address lies behind, nil if there is none.
+// routeTo returns the machine whose subnet contains ip, or nil if there is none.
 func (d *Datacenter) routeTo(ip netip.Addr) *Machine {
 	for _, bits := range d.subnetBits {
 		if prefix, err := ip.Prefix(bits); err == nil && d.subnets[prefix] != nil {
@@ -98,7 +99,7 @@ func (d *Datacenter) routeTo(ip netip.Addr) *Machine {
 	return nil
 }
 
-// socket returns what listens at a port of the machine, or of an address behind it.
+// socket returns the listener on a port of the machine, or of podIP if that is not "".
 func (m *Machine) socket(behind string, port int) (s Socket, known bool) {
 	if behind == "" {
 		if l := m.listeners[port]; l != nil {
@@ -111,11 +112,12 @@ func (m *Machine) socket(behind string, port int) (s Socket, known bool) {
 	return m.behind(behind, port)
 }
 
-// arpTime is how long Linux asks for a neighbour that does not answer: mcast_solicit 3, retrans_time 1 s (arp(7)).
-// chosen: the neighbour is not known from before; what is remembered of one that has just gone costs longer silence.
+// arpTimeout is how long Linux sends ARP requests for an unresponsive neighbor: mcast_solicit 3, retrans_time 1 s
+// (arp(7)). This assumes that the neighbor is not cached; a stale entry for one that just disappeared would add to the
+// delay.
 const arpTime = 3 * time.Second
 
-// resolve asks for the neighbour that has an address, unless that is under way, and returns when it gives up.
+// startARP starts an ARP lookup for an address, unless one is in progress, and returns when it times out.
 func (m *Machine) resolve(address string) sim.Time {
 	now := m.dc.kernel.Now()
 	if until := m.unresolved[address]; until > now {
@@ -129,31 +131,31 @@ func (m *Machine) resolve(address string) sim.Time {
 	return until
 }
 
-// Verdict is what a machine's packet filter does with a connection that one of its processes opens.
+// Verdict is a packet filter's decision about a new connection.
 type Verdict uint8
 
-// The verdicts.
+// The possible packet filter verdicts.
 const (
-	Passed     Verdict = iota // no rule speaks of it
-	Translated                // it goes to another address
-	Rejected                  // refused at once
+	Passed     Verdict = iota // no rule matches
+	Translated                // the connection is redirected to another address
+	Rejected                  // the connection is refused immediately
 	Dropped
 )
 
-// Translate sets the machine's packet filter: fn is asked for connections to addresses that no machine has.
+// Translate sets the machine's outbound packet filter. fn is called for connections to addresses that no machine owns.
 func (m *Machine) Translate(fn func(host string, port int) (to string, verdict Verdict)) {
 	m.translate = fn
 }
 
-// TranslateArriving sets what the packet filter does with a connection that arrives at a port of the machine's own
-// address, before any process sees it.
+// TranslateInbound sets the packet filter for connections to a port of the machine's own address. It runs before any
+// process sees the connection.
 func (m *Machine) TranslateArriving(fn func(port int) (to string, verdict Verdict)) { m.arriving = fn }
 
-// hostsFile has the names that a machine looks up before it asks the DNS (hosts(5)).
+// hostsFile lists the names that a machine resolves before it queries DNS (hosts(5)).
 const hostsFile = "/etc/hosts"
 
-// Lookup returns the address that somebody has entered for a name in the machine's /etc/hosts, or else the name itself.
-// Addresses of the loopback interface for the machine's own name are ignored: programs here listen on all addresses.
+// Lookup returns the address for name in the machine's /etc/hosts, or name itself if there is no entry. Loopback
+// entries for the machine's own name are ignored, because simulated programs listen on all addresses.
 func (m *Machine) Lookup(name string) string {
 	f := m.disk.files[hostsFile]
 	if f == nil || f.installed && f.writes == 1 {
@@ -177,9 +179,9 @@ func (m *Machine) Lookup(name string) string {
 	return name
 }
 
-// Echo sends an ICMP echo request to a name or an address. It returns the address, and how long the answer takes.
-// Errors: ErrNoRoute for a name that is not known, ErrUnreachable if nobody has the address, ErrNoAnswer. The addresses
-// of Services do not answer, because kube-proxy's rules are for their ports only.
+// Echo sends an ICMP echo request to a name or address, and returns the IP address and the round-trip time. It returns
+// ErrNoSuchHost for an unknown name, ErrUnreachable for an unassigned address, and ErrConnectTimedOut if there is no
+// reply. Service IPs do not reply, because kube-proxy's rules cover only their ports.
 func (m *Machine) Echo(host string) (ip string, takes time.Duration, err error) {
 	ip = m.Lookup(host)
 	if addresses := m.dc.Resolve(ip).Addresses; len(addresses) > 0 {
@@ -222,19 +224,20 @@ func (m *Machine) Echo(host string) (ip string, takes time.Duration, err error) 
 	return ip, there + back, nil
 }
 
-// Flow is a new connection from or to an address behind a machine, after the address of a Service was translated.
+// Flow describes a new connection from or to a pod, after Service addresses have been translated.
 type Flow struct {
 	From, To            *Machine // To is nil for a server that is not simulated
-	Source, Destination string   // addresses
-	Protocol            string   // TCP, UDP
+	Source, Destination string   // IP addresses
+	Protocol            string   // "TCP" or "UDP"
 	Port                int
 }
 
-// Filter sets what decides whether flows pass. For one that is dropped, fn returns the event that is the reason.
+// Filter sets the function that decides whether a flow is allowed. For a dropped flow, fn also returns the trace event
+// that explains why.
 func (d *Datacenter) Filter(fn func(Flow) (passes bool, by sim.EventID)) { d.filter = fn }
 
-// Passes reports whether a flow of the process passes the filter, and if not, why. It fills in From, Source and
-// Protocol.
+// FlowAllowed reports whether the filter allows a flow from the process and, if not, the trace event that explains why.
+// It fills in From, Source and Protocol.
 func (p *Process) Passes(f Flow) (passes bool, by sim.EventID) {
 	if p.machine.dc.filter == nil {
 		return true, 0
@@ -245,8 +248,8 @@ func (p *Process) Passes(f Flow) (passes bool, by sim.EventID) {
 	return p.machine.dc.filter(f)
 }
 
-// Refuses reports whether a dial from the machine to an address would be refused now. It is for observers, and changes
-// nothing. It knows the addresses of machines, and those that move between them; for others it returns false.
+// DialWouldBeRefused reports whether a dial from the machine to addr would currently be refused. It is for observers
+// and has no side effects. It handles machine addresses and floating IPs, and returns false for all others.
 func (m *Machine) Refuses(addr string) bool {
 	host, port, err := SplitAddress(addr)
 	if err != nil {

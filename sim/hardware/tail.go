@@ -7,16 +7,18 @@ import (
 	"ksim/sim"
 )
 
-// tail is what a message or a sync takes beyond its median. Half of them take nothing more. The other half follow the
-// upper half of a log-normal distribution through the median and the p99, up to ten times the p99. chosen: a link or a
-// disk is hardly ever much faster than usual, but sometimes much slower. A nil tail adds nothing.
+// latencyTail is the distribution of the extra time that a message or fsync takes beyond its median. Half of the
+// samples are 0. The rest follow the upper half of a log-normal distribution fitted to the median and p99, capped at
+// ten times the p99. A heuristic: links and disks are rarely much faster than usual, but sometimes much slower. A nil
+// latencyTail adds nothing.
 type tail [len(tailShares)]time.Duration
 
-// tailShares are how many of a million draws lie below the points of a tail: the normal distribution in steps of a
-// quarter of the distance from its median to its p99. Between two points, draws are uniform.
+// tailCDF is the cumulative probability, per million, at each point of a latencyTail. It samples the normal
+// distribution in steps of a quarter of the distance from the median to the p99. Values between two points are
+// uniformly distributed.
 var tailShares = [...]int64{500_000, 719_578, 877_620, 959_487, 990_000, 998_181, 999_758, 999_977, 1_000_000}
 
-// newTail returns the tail of times with that median and p99; nil unless the p99 is the larger one.
+// newLatencyTail returns the tail for the given median and p99, or nil unless p99 exceeds the median.
 func newTail(median, p99 time.Duration) *tail {
 	if median <= 0 || p99 <= median {
 		return nil
@@ -25,7 +27,7 @@ func newTail(median, p99 time.Duration) *tail {
 	between := func(a, b time.Duration) time.Duration { return time.Duration(new(big.Int).Sqrt(product(a, b)).Int64()) }
 	half := between(median, p99)
 	t := &tail{median, between(median, half), half, between(half, p99), p99}
-	for i := 1; i <= 4; i++ { // each step beyond the p99 has the same ratio as one before it
+	for i := 1; i <= 4; i++ { // each step above the p99 has the same ratio as the corresponding step below it
 		point := new(big.Int).Quo(product(min(t[i], 10*median), p99), big.NewInt(int64(median)))
 		t[4+i] = time.Duration(point.Int64())
 	}
@@ -35,7 +37,7 @@ func newTail(median, p99 time.Duration) *tail {
 	return t
 }
 
-// draw returns how much longer than the median one message or sync takes.
+// draw returns a random extra latency, beyond the median, for one message or fsync.
 func (t *tail) draw(random *sim.Stream) time.Duration {
 	if t == nil {
 		return 0
@@ -51,7 +53,7 @@ func (t *tail) draw(random *sim.Stream) time.Duration {
 	return random.Between(t[i-1], t[i])
 }
 
-// longest returns the most that draw can return.
+// longest returns the maximum value that draw can return.
 func (t *tail) longest() time.Duration {
 	if t == nil {
 		return 0

@@ -7,32 +7,32 @@ import (
 	"ksim/sim"
 )
 
-// TransportConfig is how a client treats its connections. Zero values mean the defaults of client-go (apimachinery
-// pkg/util/net/http.go, v0.36): dial 30 s, a ping after 30 s without a byte received, 15 s for its answer.
+// TransportConfig configures a client's connections. Zero values select client-go's defaults (apimachinery
+// pkg/util/net/http.go, v0.36): a 30 s dial timeout, a ping after 30 s without receiving data, and a 15 s ping timeout.
 type TransportConfig struct {
 	DialTimeout time.Duration
 	ReadIdle    time.Duration
 	PingTimeout time.Duration
-	// NoPings is for clients as old as client-go v0.19: they send no pings, so that only the kernel can find out that the
-	// machine at the other end of the connection, which may be a balancer, is silent.
+	// NoPings disables HTTP/2 pings, as in client-go v0.19 and earlier. Only TCP can then detect that the peer machine,
+	// which may be a load balancer, has stopped responding.
 	NoPings bool
-	// Routed, if set, is told of each connection where its packets go, once translated: to nil if nowhere. It is for
-	// observers, as a look into the kernel's connection tracking.
+	// OnRouted, if set, is called for each dial with the destination machine after NAT, or nil if there is none. It is
+	// for observers, like inspecting the kernel's conntrack table.
 	Routed func(to *Machine)
-	// Lost, if set, is told when a connection has ended.
+	// OnLost, if set, is called when a connection ends.
 	Lost func(error)
 }
 
-// Transport is an HTTP/2 client: it keeps one connection an address, dials when there is none, and gives one up that
-// has been silent for ReadIdle + PingTimeout.
+// Transport is an HTTP/2 client. It keeps one connection per address, dials on demand, and closes a connection that has
+// received nothing for ReadIdle + PingTimeout.
 type Transport struct {
 	process *Process
 	config  TransportConfig
-	first   clientHost    // of the only address, for most
-	others  []*clientHost // further ones
+	first   clientHost    // state for the first address, which is usually the only one
+	others  []*clientHost // state for any further addresses
 }
 
-// NewTransport makes a client for a process.
+// NewTransport returns an HTTP/2 client for a process.
 func NewTransport(p *Process, config TransportConfig) *Transport {
 	if config.DialTimeout == 0 {
 		config.DialTimeout = 30 * time.Second
@@ -46,13 +46,13 @@ func NewTransport(p *Process, config TransportConfig) *Transport {
 	return &Transport{process: p, config: config}
 }
 
-// clientHost is what a Transport keeps for one address.
+// clientHost is a Transport's state for one address.
 type clientHost struct {
 	transport *Transport
 	addr      string
-	current   *clientConn // takes new requests; nil: none
-	waiting   []*Exchange // for a connection
-	dialing   *dialing    // the latest
+	current   *clientConn // the connection used for new requests; nil if there is none
+	waiting   []*Exchange // requests waiting for a connection
+	dialing   *dialing    // the most recent dial
 	dials     uint32
 }
 
@@ -63,27 +63,28 @@ type clientConn struct {
 	calls  open[Exchange]
 	goAway bool
 	pinged bool
-	silent silence   // of the other machine's kernel; without pings
-	health sim.Timer // of the next ping, unless they are computed
+	silent silence   // TCP keepalive state, used only with NoPings
+	health sim.Timer // timer for the next health check, unless pings are elided
 	kept   kept
 
-	readIdle, pingTimeout time.Duration // the transport's
+	readIdle, pingTimeout time.Duration // copied from the TransportConfig
 }
 
-// Caller is told what becomes of a request: Message for each message of a stream, Ended once with what Start describes.
+// ResponseHandler receives the results of a request. Message is called for each message of a stream, and Ended is
+// called once with the outcome described at Transport.Start.
 type Caller interface {
 	Message(msg any)
 	Ended(resp any, err error)
 }
 
-// answered is a function as a Caller that has no stream.
+// responseFunc adapts a function to ResponseHandler, for requests that do not stream.
 type answered func(any, error)
 
 func (fn answered) Message(any) {}
 
 func (fn answered) Ended(resp any, err error) { fn(resp, err) }
 
-// streaming is two functions as a Caller.
+// streamFuncs adapts a pair of functions to ResponseHandler.
 type streaming struct {
 	on    func(any)
 	ended func(error)
@@ -93,13 +94,13 @@ func (s *streaming) Message(msg any) { s.on(msg) }
 
 func (s *streaming) Ended(_ any, err error) { s.ended(err) }
 
-// Exchange is a request or stream under way at the client. Its deadline runs the exchange itself.
+// Exchange is the client's side of a request or stream in flight. It implements sim.Runner to handle its own deadline.
 type Exchange struct {
-	caller  Caller // nil: ended, nothing is called any more
+	caller  Caller // nil once the exchange has ended; no further callbacks are made
 	host    *clientHost
-	conn    *clientConn // nil: waiting for one
-	id      uint32      // on the connection, or of the dial that it waits for
-	payload any         // until it is sent
+	conn    *clientConn // nil while waiting for a connection
+	id      uint32      // stream ID on the connection, or the number of the dial being waited for
+	payload any         // the request; cleared once it is sent
 	timer   sim.Timer
 	began   sim.Time
 }
@@ -122,8 +123,8 @@ func (t *Transport) host(addr string) *clientHost {
 	return h
 }
 
-// Begin sends a request for whose answer there is no deadline. The caller is called in the process's scope, not after
-// Cancel. x is memory for it: of an exchange that is over, or of none.
+// Begin sends a request with no deadline. The handler is called in the process's scope, and never after Cancel. x
+// provides the storage for the request; it must be a new or finished Exchange.
 func (t *Transport) Begin(x *Exchange, addr string, req any, caller Caller) {
 	h := t.host(addr)
 	*x = Exchange{host: h, payload: req, caller: caller, began: t.process.Kernel().Now()}
@@ -135,9 +136,9 @@ func (t *Transport) Begin(x *Exchange, addr string, req any, caller Caller) {
 	h.dial(x)
 }
 
-// Start sends a request; done is called once, in the process's scope, with the answer, the server's error, or what
-// the connection met: a dial error, ErrReset, ErrClosed, ErrConnectionLost, or sim.ErrTimeout after within (Forever
-// or 0: no limit).
+// Start sends a request and calls done once in the process's scope. done receives the response, the server's error, or
+// a connection error: a dial error, ErrReset, ErrClosed or ErrConnectionLost. It receives sim.ErrTimeout if the timeout
+// expires (Forever or 0 means no timeout).
 func (t *Transport) Start(addr string, req any, within time.Duration, done func(resp any, err error)) *Exchange {
 	x := &Exchange{}
 	t.Begin(x, addr, req, answered(done))
@@ -147,7 +148,7 @@ func (t *Transport) Start(addr string, req any, within time.Duration, done func(
 	return x
 }
 
-// Do is Start for processes.
+// Do is like Start but blocks the process until the request completes.
 func (t *Transport) Do(p *sim.Proc, addr string, req any, within time.Duration) (any, error) {
 	f := sim.NewFuture[any]()
 	x := t.Start(addr, req, within, f.Resolve)
@@ -156,17 +157,18 @@ func (t *Transport) Do(p *sim.Proc, addr string, req any, within time.Duration) 
 	return resp, err
 }
 
-// Stream opens a stream: on is called for each message, ended once: with nil when the server ended it regularly.
+// Stream opens a stream. It calls on for each message, and then ended once; the error is nil if the server ended the
+// stream normally.
 func (t *Transport) Stream(addr string, req any, on func(msg any), ended func(err error)) *Exchange {
 	x := &Exchange{}
 	t.Begin(x, addr, req, &streaming{on, ended})
 	return x
 }
 
-// Adopt uses a connection that the process has made itself for the requests to that address.
+// Adopt makes the transport use an existing connection for requests to addr.
 func (t *Transport) Adopt(addr string, conn *Conn) { t.host(addr).adopt(conn) }
 
-// Close closes all connections; what is under way ends with ErrClosed.
+// Close closes all connections. Requests in flight fail with ErrClosed.
 func (t *Transport) Close() {
 	t.first.close()
 	for _, h := range t.others {
@@ -181,11 +183,11 @@ func (h *clientHost) close() {
 	}
 }
 
-// Connected returns since when there is a connection to addr, for observers; ok is false when there is none.
+// Connected reports whether there is a connection to addr. It is for observers.
 func (t *Transport) Connected(addr string) bool { return t.host(addr).current != nil }
 
-// dial opens a connection because call needs one. Each request that finds none dials, as Go's transport does; the first
-// dial that gets through serves all who wait, and a dial's failure fails only the request that caused it.
+// dial opens a connection on behalf of call. As in Go's transport, every request that finds no connection dials. The
+// first successful dial serves all waiting requests, and a failed dial fails only the request that started it.
 func (h *clientHost) dial(call *Exchange) {
 	t := h.transport
 	h.dials++
@@ -194,7 +196,7 @@ func (h *clientHost) dial(call *Exchange) {
 	h.dialing = t.process.dial(h.addr, t.config.DialTimeout, t.config.Routed, func(conn *Conn, err error) {
 		switch {
 		case err != nil:
-			if call.id == number && h.stopWaiting(call) { // and not another request in its memory
+			if call.id == number && h.stopWaiting(call) { // skip an Exchange that has been reused for another request
 				call.finish(nil, err)
 			}
 		case h.current != nil:
@@ -264,8 +266,9 @@ func (cc *clientConn) receive(f frame) {
 	}
 }
 
-// Run is the health check: it runs ReadIdle after the last byte, however many came before (so it costs nothing while
-// the connection is in use), pings, and gives the connection up when no byte follows within PingTimeout.
+// Run is the connection's health check. Once nothing has been received for ReadIdle it sends a ping, and it closes the
+// connection if nothing arrives within PingTimeout. The timer is not reset for each frame, so a busy connection costs
+// almost nothing.
 func (cc *clientConn) Run() {
 	if cc.silent.counts {
 		cc.listen()
@@ -298,13 +301,13 @@ func (cc *clientConn) ping() {
 	cc.health = cc.conn.scope.AfterRun(cc.pingTimeout, "ping", cc)
 }
 
-// unwatch ends the health check.
+// stopHealthCheck stops the connection's pings or keepalive probes.
 func (cc *clientConn) unwatch() {
 	cc.health.Stop()
 	cc.unkeep()
 }
 
-// end fails everything on the connection.
+// end fails all requests on the connection with err.
 func (cc *clientConn) end(err error) {
 	if cc.host.current == cc {
 		cc.host.current = nil
@@ -313,7 +316,7 @@ func (cc *clientConn) end(err error) {
 	calls := cc.calls
 	cc.calls = nil
 	for _, call := range calls {
-		if call.of.conn == cc && call.of.id == call.id { // and not another request in its memory
+		if call.of.conn == cc && call.of.id == call.id { // skip an Exchange that has been reused for another request
 			call.of.finish(nil, err)
 		}
 	}
@@ -330,7 +333,7 @@ func (x *Exchange) finish(payload any, err error) {
 	}
 }
 
-// Run is the deadline.
+// Run handles the expiry of the request's deadline.
 func (x *Exchange) Run() {
 	caller := x.caller
 	x.host.transport.process.Kernel().Because(x.Silence())
@@ -338,15 +341,15 @@ func (x *Exchange) Run() {
 	caller.Ended(nil, sim.ErrTimeout)
 }
 
-// Send sends a message to the server of a stream. Wait for the server's first message before: until then, it may not
-// listen.
+// Send sends a message to the server on a stream. Wait for the server's first message before calling it, since the
+// server may not be listening until then.
 func (x *Exchange) Send(msg any) {
 	if x.caller != nil && x.conn != nil {
 		x.conn.conn.send(frame{kind: message, id: x.id, payload: msg})
 	}
 }
 
-// Cancel gives the request up: its caller is not called any more, and the server is told.
+// Cancel cancels the request and notifies the server. The handler is not called again.
 func (x *Exchange) Cancel() {
 	if x.caller == nil {
 		return
@@ -362,7 +365,8 @@ func (x *Exchange) Cancel() {
 	}
 }
 
-// IsConnectionError reports whether err says that no answer came, so that it is unknown whether the server has acted.
+// IsConnectionError reports whether err means that no response arrived, so it is unknown whether the server processed
+// the request.
 func IsConnectionError(err error) bool {
 	for _, target := range [...]error{ErrRefused, ErrUnreachable, ErrReset, ErrDialTimeout, ErrNoRoute,
 		ErrClosed, ErrConnectionLost, ErrTimedOut, ErrNoAnswer, sim.ErrTimeout} {

@@ -6,26 +6,28 @@ import (
 	"ksim/sim"
 )
 
-// Models a TCP sender that hears no acknowledgement (RFC 5681, 3.1; Linux tcp_input.c tcp_enter_loss, tcp_timer.c
-// tcp_write_timeout; Documentation/networking/ip-sysctl.rst, tcp_retries2 and tcp_syn_retries): it sends the same again
-// and again, and nothing new, until there is an answer or the connection ends. A cut of one direction stops a
-// connection in both. A machine that has been off does not know the connection and resets it. A connection on which
-// nothing is sent notices nothing, and may last for ever. Leaves out: waiting for the next try once a cut has healed,
-// windows that have grown.
+// Models a TCP sender that receives no acknowledgments (RFC 5681, 3.1; Linux tcp_input.c tcp_enter_loss, tcp_timer.c
+// tcp_write_timeout; Documentation/networking/ip-sysctl.rst, tcp_retries2 and tcp_syn_retries): it retransmits the same
+// data and sends nothing new until it gets a response or the connection ends. A cut in one direction stalls a
+// connection in both. A machine that has rebooted does not know the connection and resets it. An idle connection
+// detects nothing and may stay open forever. Leaves out: waiting for the next retransmission after a partition heals,
+// and congestion window growth.
 
 const (
-	// retransmit is TCP's least retransmission time-out (Linux TCP_RTO_MIN); each further loss of a message doubles it,
-	// up to the greatest (TCP_RTO_MAX).
+	// minRTO is TCP's minimum retransmission timeout (Linux TCP_RTO_MIN). Each further loss of a message doubles the
+	// timeout, up to maxRTO (TCP_RTO_MAX).
 	retransmit    = 200 * time.Millisecond
 	maxRetransmit = 120 * time.Second
-	// tcpRetransmission is how long a sender tries at least: 15 retransmissions (tcp_retries2).
+	// tcpRetransmitLimit is how long a sender keeps retransmitting before it gives up: 15 retransmissions (tcp_retries2).
 	tcpRetransmission = 924600 * time.Millisecond
-	// synRetries is how often a SYN is sent again (tcp_syn_retries 6, tcp_syn_linear_timeouts 4): 131 s in all.
+	// synRetries is the number of SYN retransmissions (tcp_syn_retries 6, tcp_syn_linear_timeouts 4), which take 131 s in
+	// total.
 	synRetries = 10
 )
 
-// untilNextTry returns how long TCP waits before it sends again what has had no answer since then. The first time is a
-// probe (RFC 8985, 7), and then the time-out doubles, so that each one comes after as long as there has been no answer.
+// untilNextRetransmit returns the time until TCP next retransmits data that has been unacknowledged since the given
+// time. The first retransmission is a loss probe (RFC 8985, 7). After that the timeout doubles, so each wait equals the
+// total time waited so far, up to maxRTO.
 func untilNextTry(since, now sim.Time) time.Duration {
 	total := retransmit
 	for since.Add(total) <= now {
@@ -34,24 +36,25 @@ func untilNextTry(since, now sim.Time) time.Duration {
 	return since.Add(total).Sub(now)
 }
 
-// unheard is what an end of a connection keeps while nothing that it sends is acknowledged.
+// retransmitState is the state of a connection whose data is not being acknowledged.
 type unheard struct {
 	since sim.Time
-	end   sim.Timer // of the connection
+	end   sim.Timer // fails the connection when TCP gives up
 }
 
-// stall is what it keeps besides while a cut is the reason. Against the cut the first window still arrives.
+// stall is the additional state of a connection that is blocked by a partition. If only the ACK direction is cut, the
+// first congestion window is still delivered.
 type stall struct {
-	timeout sim.Time // the first of retransmission
-	window  int      // how many more messages may go before it
+	timeout sim.Time // time of the first retransmission timeout
+	window  int      // number of messages that can still be sent before the timeout
 	held    []frame
 }
 
-// initialWindow is how many segments TCP sends before the first is acknowledged (Linux TCP_INIT_CWND). Connections that
-// do not fill it keep it; a message is one segment.
+// initialWindow is the number of segments that TCP sends before it needs an ACK (Linux TCP_INIT_CWND). The window does
+// not grow unless a connection fills it. Each message counts as one segment.
 const initialWindow = 10
 
-// retry has the end wait for an answer, until TCP gives up.
+// startRetransmitting starts the timer after which TCP gives up waiting for an ACK.
 func (c *Conn) retry() {
 	if c.unheard == nil && !c.closed {
 		c.unheard = &unheard{since: c.net.dc.kernel.Now()}
@@ -70,7 +73,7 @@ func (c *Conn) giveUp() {
 	c.fail(ErrTimedOut)
 }
 
-// answered ends retry.
+// stopRetransmitting cancels the timer started by startRetransmitting.
 func (c *Conn) answered() {
 	if c.unheard != nil {
 		c.unheard.end.Stop()
@@ -78,7 +81,7 @@ func (c *Conn) answered() {
 	}
 }
 
-// unanswered is called when something was sent to a machine that is off or frozen.
+// onPeerUnresponsive is called when data has been sent to a machine that is off or frozen.
 func (c *Conn) unanswered() {
 	switch r := c.floating; {
 	case c.closed || c.unheard != nil:
@@ -91,22 +94,22 @@ func (c *Conn) unanswered() {
 	}
 }
 
-// deaf is called when the machine of an end acknowledges nothing from now on, not even what is on its way to it.
+// stopAcknowledging is called when this end's machine stops acknowledging data, including packets already in flight.
 func (c *Conn) deaf() {
 	if c.arrival > c.net.dc.kernel.Now() {
 		c.peer.unanswered()
 	}
 }
 
-// answersAgain has those hear of the machine that have sent something to it in vain. After a boot that is a reset, with
-// their next try.
+// resumeAcknowledging handles the connections that were retransmitting to the machine while it was unresponsive. After
+// a reboot, their next retransmission is answered with a reset.
 func (m *Machine) answersAgain() {
 	list := m.unheard
 	m.unheard = nil
 	for _, c := range list {
 		switch {
 		case c.closed || c.unheard == nil:
-		case !c.peer.closed: // what it has sent arrives now
+		case !c.peer.closed: // the retransmitted data arrives now
 			c.answered()
 		default:
 			c.scope.After(untilNextTry(c.unheard.since, m.dc.kernel.Now()), "retransmission", c.tryAgain)
@@ -128,12 +131,12 @@ func (c *Conn) tryAgain() {
 	}
 }
 
-// peerGone is what a packet meets whose peer end is gone: a machine that is up answers with a reset, one that is
-// off is silent.
+// onPeerGone handles a packet whose destination socket no longer exists. A running machine responds with a reset; a
+// machine that is off does not respond.
 func (c *Conn) peerGone() {
 	net, to := c.net, c.peer.machine
 	switch {
-	case c.unheard != nil || net.cut(to, c.machine): // it is sent later, or its answer is lost
+	case c.unheard != nil || net.cut(to, c.machine): // the packet will be retransmitted later, or the reset is lost
 	case !to.answers():
 		c.unanswered()
 	default:
@@ -141,7 +144,7 @@ func (c *Conn) peerGone() {
 	}
 }
 
-// stalls reports whether what is sent now has to wait until a cut heals.
+// checkStall reports whether a message sent now is blocked until a partition heals, and updates the stall state.
 func (c *Conn) stalls() bool {
 	net, to := c.net, c.peer.machine
 	lost := net.cut(c.machine, to)
@@ -158,7 +161,8 @@ func (c *Conn) stalls() bool {
 	return lost || c.stall.window < 0 || now >= c.stall.timeout
 }
 
-// flush sends what was held and can flow again, in the order in which connections began to stall.
+// flush delivers the blocked messages of connections that are no longer partitioned, in the order the connections
+// stalled.
 func (n *network) flush() {
 	stalled := n.stalled
 	n.stalled = nil
@@ -170,10 +174,10 @@ func (n *network) flush() {
 		held := c.stall.held
 		c.stall = nil
 		c.answered()
-		if !c.powered() { // it was in the machine's memory
+		if !c.powered() { // the blocked messages were lost with the machine's memory
 			continue
 		}
-		if len(held) == 0 && c.peer.closed && c.floating == nil { // it has arrived, and was not acknowledged
+		if len(held) == 0 && c.peer.closed && c.floating == nil { // the data arrived, but its ACK was lost
 			c.peerGone()
 		}
 		for _, h := range held {

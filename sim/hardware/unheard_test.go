@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// dialled connects a process of one machine with a sink on another, and says what becomes of the connection.
+// connectToSink connects a process on one machine to a sink on another. *end is set to the time and error when the
+// connection ends.
 func dialled(t *testing.T) (r *rig, c *Conn, end *string) {
 	r = &rig{}
 	r.k, r.dc, _, _ = pairOf(t)
@@ -29,8 +30,8 @@ func dialled(t *testing.T) (r *rig, c *Conn, end *string) {
 	return r, c, end
 }
 
-// A machine that has lost power, or is cut off, acknowledges nothing. The sender's kernel gives up after a quarter of
-// an hour; whoever sends nothing notices nothing.
+// A machine that has lost power or is partitioned acknowledges nothing. A sender's kernel gives up after about 15
+// minutes; an idle connection notices nothing.
 func TestSenderGivesUpASilentPeerAfterFifteenRetransmissions(t *testing.T) {
 	for name, silence := range map[string]func(d *Datacenter, b *Machine){
 		"off":          func(_ *Datacenter, b *Machine) { b.PowerOff() },
@@ -57,7 +58,7 @@ func TestSenderGivesUpASilentPeerAfterFifteenRetransmissions(t *testing.T) {
 	}
 }
 
-// A packet that the machine no longer acknowledges counts as one that is sent into silence.
+// A packet that is in flight when the machine loses power is treated like one sent afterward.
 func TestPacketOnItsWayToADyingMachineIsSentAgain(t *testing.T) {
 	r, c, end := dialled(t)
 	c.Send("hello")
@@ -66,8 +67,8 @@ func TestPacketOnItsWayToADyingMachineIsSentAgain(t *testing.T) {
 	require.Equal(t, "15:34.600 read: connection timed out", *end)
 }
 
-// A machine that is back after a power cut does not know the connection. The sender hears it with its next try, which
-// comes after as long as there has been no answer.
+// A machine that has rebooted after a power loss does not know the connection. The sender gets a reset on its next
+// retransmission, which is subject to exponential backoff.
 func TestReturningMachineResetsWithTheNextTry(t *testing.T) {
 	r, c, end := dialled(t)
 	r.dc.Machine("b").PowerOff()
@@ -96,8 +97,8 @@ func TestSilenceThatEndsInTimeIsForgotten(t *testing.T) {
 	require.Empty(t, *end)
 }
 
-// A proxy is two connections. When its kernel gives up the one to the dead server, the client is told, although its own
-// connection was sound all the time.
+// A proxied connection consists of two TCP connections. When the one to the dead server times out, the proxy closes the
+// client's connection, although that one was healthy throughout.
 func TestProxyPassesOnThatItsServerIsGivenUp(t *testing.T) {
 	r := newRig(t, (*Conn).Forward)
 	end := ""

@@ -8,63 +8,63 @@ import (
 	"ksim/sim"
 )
 
-// Models what a power cut leaves of files that no program has synced, with ext4's defaults (Linux
-// Documentation/admin-guide/sysctl/vm.rst, dirty_expire_centisecs and dirty_writeback_centisecs;
-// Documentation/admin-guide/ext4.rst, commit, data=ordered, delalloc and auto_da_alloc): new, removed and renamed files
-// are in the journal after 5 s at most, and their data is on the disk after 30 to 35 s, so that a new file may be
-// empty. A file that is emptied and written again, or that replaces another one by its name, is the old or the new one.
-// A sync of any file commits the journal. /run, /dev, /proc and /sys are empty after each boot. Leaves out: how long
-// writing back takes, and that the last lines of a container's log are lost.
+// Models what a power loss does to unsynced files, with ext4's defaults (Linux Documentation/admin-guide/sysctl/vm.rst,
+// dirty_expire_centisecs and dirty_writeback_centisecs; Documentation/admin-guide/ext4.rst, commit, data=ordered,
+// delalloc and auto_da_alloc): creations, removals and renames reach the journal within 5 s, but data reaches the disk
+// only after 30 to 35 s, so a new file may be left empty. A file that is truncated and rewritten, or replaced by a
+// rename, has either its old or its new content. Syncing any file commits the journal. /run, /dev, /proc and /sys are
+// empty after each boot. Leaves out: the time that writeback takes, and the loss of the last lines of a container's
+// log.
 //
-// Nothing of this is an event: what Linux would have done by now is found out at the next write, or at the power cut.
+// Writeback schedules no events. Its effect is computed lazily, at the next write or power loss.
 
 const (
-	expires = 30 * time.Second // vm.dirty_expire_centisecs 3000
-	// wakes is how often the flusher looks for what has expired (vm.dirty_writeback_centisecs 500), and the journal
-	// commits (commit=5). chosen: both at the same time, counted from the machine's start.
+	expires = 30 * time.Second // Linux default: vm.dirty_expire_centisecs 3000
+	// writebackInterval is how often the flusher writes back expired data (vm.dirty_writeback_centisecs 500) and the
+	// journal commits (commit=5). As a simplification, both happen at the same instants, counted from boot.
 	wakes = 5 * time.Second
 )
 
-// writing is how a file is written.
+// writeMode describes how a file is written.
 type writing uint8
 
 const (
-	anew     writing = iota // emptied before
-	appended                // more than there was, or the file is new
-	atOnce                  // and synced
+	anew     writing = iota // the file is truncated first
+	appended                // data is appended, or the file is new
+	atOnce                  // the write is durable immediately
 )
 
-// dirt is what a file holds that is not on the disk.
+// dirtyState tracks a file's data that has not been written to disk yet.
 type dirt struct {
 	due   due
-	since time.Duration // the machine had run
+	since time.Duration // machine run time at which the file became dirty
 }
 
-// due is what brings it there.
+// flushTrigger is what will cause a file's dirty data to be written to disk.
 type due uint8
 
 const (
-	written  due = iota // it is there
-	expiry              // the flusher, once it has expired
-	ordering            // the journal's next commit, before which it has to be there
+	written  due = iota // the data is already on disk
+	expiry              // the flusher writes the data once it has expired
+	ordering            // the data is written before the next journal commit
 )
 
-// journal is what the file system has yet to commit.
+// journal holds the directory changes that the file system has not committed yet.
 type journal struct {
 	changes   []change
-	committed time.Duration // what was done before that is, because a program has synced a file
+	committed time.Duration // changes before this run time were committed by an explicit sync
 }
 
-// change is one of the names of files, or of logs.
+// journalEntry records a change to the directory entry of a file or log, so that it can be undone.
 type change struct {
 	at    time.Duration
 	path  string
-	file  *file // that had the name before; nil: none
+	file  *file // the file previously at path; nil if there was none
 	ofLog bool
 	log   *Log
 }
 
-// ran returns how long the machine has run since it was switched on.
+// runTime returns how long the machine has run since it was powered on, excluding time spent frozen.
 func (m *Machine) ran() time.Duration {
 	until := m.dc.kernel.Now()
 	if m.frozen {
@@ -73,17 +73,17 @@ func (m *Machine) ran() time.Duration {
 	return until.Sub(m.bootTime) - m.stood
 }
 
-// committed returns before when what was done is in the journal.
+// committedUntil returns the machine run time before which all changes have been committed to the journal.
 func (d *Disk) committed() time.Duration {
 	return max(d.machine.ran().Truncate(wakes), d.journal.committed)
 }
 
-// expired reports whether the flusher has written back what is dirty since then.
+// expired reports whether the flusher has written back data that became dirty at the given run time.
 func (d *Disk) expired(since time.Duration) bool {
 	return since+expires <= d.machine.ran().Truncate(wakes) && !d.machine.dc.kernel.Broken("write-back")
 }
 
-// note keeps who had a name, for a power cut before the journal commits.
+// addJournalEntry records a path's previous state, to be restored if power is lost before the journal commits.
 func (d *Disk) note(c change) {
 	if !d.machine.up {
 		return
@@ -97,7 +97,7 @@ func (d *Disk) note(c change) {
 	j.changes = append(j.changes, c)
 }
 
-// soil is called before a file's content changes.
+// markDirty updates a file's dirty state. It must be called before the content changes.
 func (d *Disk) soil(f *file, how writing) {
 	d.writeBack(f)
 	if how == anew {
@@ -107,23 +107,23 @@ func (d *Disk) soil(f *file, how writing) {
 	}
 }
 
-// writeBack does what Linux has done by now.
+// writeBack marks the file clean if Linux would have written it back by now.
 func (d *Disk) writeBack(f *file) {
 	if f.dirt.due == expiry && d.expired(f.dirt.since) || f.dirt.due == ordering && f.dirt.since < d.committed() {
 		f.clean()
 	}
 }
 
-// forget leaves a name as it is after a power cut.
+// commitPath drops the journal entries for path, so that a power loss does not roll it back.
 func (d *Disk) forget(path string) {
 	d.journal.changes = slices.DeleteFunc(d.journal.changes, func(c change) bool { return c.path == path })
 }
 
-// clean notes that what a file holds is on the disk.
+// markClean records that the file's current content is on disk.
 func (f *file) clean() { f.synced, f.dirt = f.content, dirt{} }
 
-// Sync makes what a file holds now survive a power cut, and the names of all files; of a directory only these. done is
-// called in scope s when the disk has confirmed it. Errors: ErrNotExist.
+// Sync makes a file's current content durable and commits the journal; for a directory it only commits the journal.
+// done is called in scope s when the sync completes, with ErrNotExist if the path does not exist.
 func (d *Disk) Sync(path string, s *sim.Scope, done func(error)) {
 	if l := d.logs[path]; l != nil {
 		l.Sync(s, func() { done(nil) })
@@ -143,42 +143,42 @@ func (d *Disk) Sync(path string, s *sim.Scope, done func(error)) {
 	}
 }
 
-// SyncSystem makes everything on the disk survive, as sync(2) does; done is called in scope s when that is so.
+// SyncSystem makes everything on the disk durable, like sync(2), and then calls done in scope s.
 func (d *Disk) SyncSystem(s *sim.Scope, done func()) {
 	sync := d.begin(s)
 	sync.all, sync.done = true, done
 }
 
-// SyncAll makes everything on the disk survive, at once; a clean shutdown does it.
+// SyncAll makes everything on the disk durable immediately. It is used by a clean shutdown.
 func (d *Disk) SyncAll() {
-	for _, f := range d.files { // any order: each file by itself
+	for _, f := range d.files { // any order: each file is marked clean independently
 		f.clean()
 	}
-	for _, l := range d.logs { // any order: each log by itself
+	for _, l := range d.logs { // any order: each log is marked synced independently
 		l.synced = l.length
 	}
 	d.journal.changes = nil
 }
 
-// fsync is one sync under way, of a file, a log or all that there is. It is recycled.
+// pendingSync is a sync in progress, of a file, a log or the whole disk. Values are recycled.
 type fsync struct {
 	disk    *Disk
-	began   time.Duration // the machine had run
+	began   time.Duration // machine run time at which the sync started
 	file    *file
-	content Content // of the file when the sync began
-	writes  uint32  // of it until then
+	content Content // the file's content when the sync started
+	writes  uint32  // the file's write count when the sync started
 	log     *Log
-	records int // of the log when the sync began
+	records int // the log's length when the sync started
 	drops   int
 	all     bool
 
-	scope     *sim.Scope // that the caller is told in
+	scope     *sim.Scope // the scope in which the callback runs
 	done      func()
-	confirmed func(error) // instead of done
-	next      *fsync      // free
+	confirmed func(error) // the callback of a file sync, used instead of done
+	next      *fsync      // next entry in the free list
 }
 
-// begin has the disk do one more sync.
+// startSync queues a sync on the disk.
 func (d *Disk) begin(s *sim.Scope) *fsync {
 	f := d.free
 	if f == nil {
@@ -191,7 +191,7 @@ func (d *Disk) begin(s *sim.Scope) *fsync {
 	return f
 }
 
-// Run ends the sync: what it was asked for is safe, and the caller is told if its scope still lives.
+// Run completes the sync: it marks the data durable and runs the callback if its scope is still alive.
 func (f *fsync) Run() {
 	d := f.disk
 	s := f.scope
@@ -224,20 +224,20 @@ func (f *fsync) Run() {
 	}
 }
 
-// nextSync returns when a sync asked for now is finished.
+// nextSync reserves the disk for one more sync and returns when that sync completes.
 func (d *Disk) nextSync() sim.Time {
 	d.busyUntil = max(d.busyUntil, d.machine.dc.kernel.Now()).Add(d.drawSync())
 	return d.busyUntil
 }
 
-// inMemory reports whether a file is in a directory that Linux keeps in memory.
+// inMemory reports whether path is on an in-memory file system.
 func inMemory(path string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return first == "run" || first == "dev" || first == "proc" || first == "sys" ||
 		strings.HasPrefix(path, "/var/run/") || strings.HasPrefix(path, "/var/lock/")
 }
 
-// crash leaves on the disk what a power cut does.
+// crash discards everything that would not survive a power loss.
 func (d *Disk) crash() {
 	d.busyUntil = 0
 	d.watches = nil
@@ -267,7 +267,7 @@ func (d *Disk) crash() {
 		d.bytes += ordinary(f.content)
 		f.clean()
 	}
-	for _, l := range d.logs { // any order: each log by itself
+	for _, l := range d.logs { // any order: each log is truncated independently
 		l.writeBack()
 		l.set(l.Records()[:l.synced])
 	}

@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// after cuts the power of a machine that long after files were touched, and returns its disk when it is on again.
+// diskAfterPowerLoss calls touch, cuts the machine's power after wait, and returns the disk after the machine is back
+// on.
 func after(t *testing.T, wait time.Duration, touch func(d *Disk)) *Disk {
 	t.Helper()
 	k, _, a, _ := pairOf(t)
@@ -20,10 +21,10 @@ func after(t *testing.T, wait time.Duration, touch func(d *Disk)) *Disk {
 	return a.Disk()
 }
 
-// holds compares files with what they should hold; "-": there is none.
+// requireFiles checks the contents of files. An expected value of "-" means that the file must not exist.
 func holds(t *testing.T, d *Disk, want map[string]string) {
 	t.Helper()
-	for path, text := range want { // any order: each file by itself
+	for path, text := range want { // any order: each file is checked independently
 		got, err := d.ReadFile(path)
 		if err != nil {
 			got = []byte("-")
@@ -32,8 +33,7 @@ func holds(t *testing.T, d *Disk, want map[string]string) {
 	}
 }
 
-// A program that does not sync leaves it to Linux when its files reach the disk: the names within 5 s, the data of a
-// new file within 35 s.
+// Without an explicit sync, Linux persists directory entries within 5 s and the data of a new file within 35 s.
 func TestPowerCutLosesOnlyWhatIsYoung(t *testing.T) {
 	write := func(d *Disk) {
 		require.NoError(t, d.WriteFile("/etc/new", []byte("new")))
@@ -50,7 +50,7 @@ func TestPowerCutLosesOnlyWhatIsYoung(t *testing.T) {
 	}
 }
 
-// ext4 does not let a file that is written again, or replaced by its name, be empty after a power cut.
+// ext4 ensures that a file that is rewritten, or replaced by a rename, is not empty after a power loss.
 func TestReplacedFilesAreTheOldOrTheNewOnes(t *testing.T) {
 	for _, replace := range []func(d *Disk){
 		func(d *Disk) { require.NoError(t, d.WriteFile("/etc/old", []byte("new"))) },
@@ -78,7 +78,7 @@ func TestRemovalAndRenameAreUndoneUntilTheJournalCommits(t *testing.T) {
 	holds(t, after(t, time.Second, again), map[string]string{"/etc/old": "synced"})
 }
 
-// sync(1) saves all, fsync(2) one file and what the journal holds.
+// sync(1) persists everything; fsync(2) persists one file and commits the journal.
 func TestSyncSavesAtOnce(t *testing.T) {
 	write := func(d *Disk) {
 		require.NoError(t, d.WriteFile("/a", []byte("a")))
@@ -130,7 +130,7 @@ func TestFilesInMemoryAreGoneAfterAReboot(t *testing.T) {
 	require.Equal(t, []string{"/runbook"}, a.Disk().List("/"))
 }
 
-// What Linux has done by itself is found out when somebody could notice.
+// Writeback is computed lazily, only when its effect could be observed.
 func TestWritingBackIsNoEvent(t *testing.T) {
 	k, _, a, _ := pairOf(t)
 	run(t, k, time.Second)

@@ -8,9 +8,9 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// Models etcd's transactions on the store (server/etcdserver/txn, v3.6).
+// Models how etcd executes transactions against the store (server/etcdserver/txn, v3.6).
 
-// storeError gives the store's errors their gRPC form.
+// storeError converts an mvcc error to the corresponding gRPC error.
 func storeError(err error) error {
 	switch err {
 	case mvcc.ErrCompacted:
@@ -21,13 +21,13 @@ func storeError(err error) error {
 	return err
 }
 
-// ranger is the store, or a transaction on it.
+// kvReader is the read interface shared by the store and its transactions.
 type ranger interface {
 	Get(key []byte) *KeyValue
 	Range(key, end []byte, o mvcc.RangeOptions) ([]*KeyValue, int64, error)
 }
 
-// isGet reports whether a range is the newest version of one key, which is what is asked for most.
+// isGet reports whether a range request reads the latest version of a single key, which is the most common case.
 func isGet(r *RangeRequest) bool {
 	return len(r.RangeEnd) == 0 && r.Revision == 0 && !r.KeysOnly && !r.CountOnly && r.MinModRevision == 0 &&
 		r.MaxModRevision == 0 && r.MinCreateRevision == 0 && r.MaxCreateRevision == 0
@@ -57,7 +57,7 @@ func executeRange(from ranger, r *RangeRequest) (*RangeResponse, error) {
 		limit = 0
 	}
 	if limit > 0 {
-		limit++ // one more tells whether there is more
+		limit++ // fetch one extra key to determine whether there are more
 	}
 	kvs, count, err := from.Range(r.Key, r.RangeEnd, mvcc.RangeOptions{Revision: r.Revision, Limit: limit,
 		CountOnly: r.CountOnly})
@@ -86,7 +86,7 @@ func executeRange(from ranger, r *RangeRequest) (*RangeResponse, error) {
 
 func sortRange(kvs []*KeyValue, r *RangeRequest) {
 	if r.SortTarget == SortByKey && r.SortOrder != SortDescend {
-		return // as the store gives them
+		return // the store already returns keys in ascending order
 	}
 	slices.SortStableFunc(kvs, func(a, b *KeyValue) int {
 		n := 0
@@ -109,7 +109,7 @@ func sortRange(kvs []*KeyValue, r *RangeRequest) {
 	})
 }
 
-// checkPut returns what keeps a put from being applied.
+// checkPut returns an error if the put cannot be applied.
 func (s *Server) checkPut(r *PutRequest) error {
 	if (r.IgnoreValue || r.IgnoreLease) && s.store.Get(r.Key) == nil {
 		return ErrKeyNotFound
@@ -120,7 +120,7 @@ func (s *Server) checkPut(r *PutRequest) error {
 	return nil
 }
 
-// put puts a key and returns what there was before, if that is asked for.
+// put writes a key and returns its previous value if the request asks for it.
 func put(txn *mvcc.Txn, r *PutRequest) (prev *KeyValue) {
 	value, lease := r.Value, r.Lease
 	if r.IgnoreValue || r.IgnoreLease {
@@ -148,7 +148,8 @@ func deleteRange(txn *mvcc.Txn, r *DeleteRangeRequest) *DeleteRangeResponse {
 	return response
 }
 
-// txn runs a transaction: compares first, all of them, nested ones too; then checks; then the operations.
+// txn executes a transaction. It evaluates all comparisons, including nested ones, validates the chosen operations, and
+// then runs them.
 func (s *Server) txn(r *TxnRequest, wanted bool) (*TxnResponse, error) {
 	path := s.comparePath(s.path[:0], r)
 	s.path = path
@@ -171,7 +172,7 @@ func (s *Server) txn(r *TxnRequest, wanted bool) (*TxnResponse, error) {
 	}
 	response, _, err := s.runTxn(txn, txn, r, path)
 	txn.End()
-	if err != nil { // etcd panics: a transaction that writes has been checked and cannot fail
+	if err != nil { // As in etcd, this panics: a write transaction was validated and must not fail.
 		panic(raftPanic{"unexpected error during txn with writes: " + err.Error()})
 	}
 	response.Header = s.header()
@@ -185,7 +186,7 @@ func branch(r *TxnRequest, succeeded bool) []RequestOp {
 	return r.Failure
 }
 
-// comparePath appends which branch r takes, and which its nested transactions take.
+// comparePath evaluates the comparisons of r and its nested transactions, and appends the results to path.
 func (s *Server) comparePath(path []bool, r *TxnRequest) []bool {
 	succeeded := true
 	for i := range r.Compare {
@@ -250,7 +251,7 @@ func (c *Compare) holds(kv *KeyValue) bool {
 	}
 }
 
-// checkTxn checks the operations of the branches that path takes, and returns the rest of path.
+// checkTxn validates the operations in the branches selected by path, and returns the unused part of path.
 func (s *Server) checkTxn(r *TxnRequest, path []bool) ([]bool, error) {
 	ops := branch(r, path[0])
 	path = path[1:]
@@ -273,10 +274,11 @@ func (s *Server) checkTxn(r *TxnRequest, path []bool) ([]bool, error) {
 	return path, nil
 }
 
-// plainPut is what most transactions answer: one key was put. It is shared by all of them.
+// singlePutResponse is the shared response of the most common transaction, which puts a single key.
 var plainPut = []ResponseOp{{Put: &PutResponse{}}}
 
-// writeTxn is runTxn for a member that nobody waits at: only what is written matters.
+// writeTxn is like runTxn but performs only the writes. It is used when no client is waiting for the response on this
+// member.
 func writeTxn(txn *mvcc.Txn, r *TxnRequest, path []bool) []bool {
 	ops := branch(r, path[0])
 	path = path[1:]
@@ -322,7 +324,7 @@ func (s *Server) runTxn(from ranger, txn *mvcc.Txn, r *TxnRequest, path []bool) 
 	return response, path, nil
 }
 
-// txnReadOnly reports whether a transaction writes in no branch.
+// txnReadOnly reports whether no branch of a transaction writes.
 func txnReadOnly(r *TxnRequest) bool {
 	for _, ops := range [...][]RequestOp{r.Success, r.Failure} {
 		for i := range ops {
@@ -334,7 +336,8 @@ func txnReadOnly(r *TxnRequest) bool {
 	return true
 }
 
-// txnSerializable reports whether all reads of a transaction are content with the member's own state.
+// txnSerializable reports whether a transaction consists only of serializable reads, which a member can serve from its
+// local state.
 func txnSerializable(r *TxnRequest) bool {
 	for _, ops := range [...][]RequestOp{r.Success, r.Failure} {
 		for i := range ops {
@@ -346,7 +349,7 @@ func txnSerializable(r *TxnRequest) bool {
 	return true
 }
 
-// txnCost is what a transaction may add to the database: the costlier of its branches.
+// txnCost returns the most that a transaction can add to the database, which is the cost of its more expensive branch.
 func txnCost(r *TxnRequest) int64 {
 	return max(opsCost(r.Success), opsCost(r.Failure))
 }

@@ -15,13 +15,13 @@ import (
 	"ksim/sim/raft/logline"
 )
 
-// outcome is what applying a proposal gave.
+// applyResult is the result of applying a proposal.
 type outcome struct {
 	response any
 	err      error
 }
 
-// apply applies committed entries in order. While the database is being committed or defragmented they wait.
+// apply applies committed entries in order. Entries are queued while the database is being committed or defragmented.
 func (s *Server) apply(entries []*pb.Entry) {
 	if s.blocked {
 		if len(s.unapplied) == 0 {
@@ -52,7 +52,7 @@ func (s *Server) applyEntry(e *pb.Entry) {
 	switch {
 	case e.GetType() == pb.EntryConfChange:
 		s.applyConfChange(e)
-	case len(e.Data) == 0: // a new leader's first entry, or a configuration change that raft refused
+	case len(e.Data) == 0: // a new leader's first entry, or a configuration change that raft rejected
 		s.reads.firstCommitInTerm()
 		if s.isLeader() {
 			s.lessor.promote(s.config.Election)
@@ -79,15 +79,15 @@ func (s *Server) applyEntry(e *pb.Entry) {
 	}
 }
 
-// readsOnly reports whether nothing is lost when the request is not applied because nobody waits for it.
+// isReadOnlyRequest reports whether a request has no side effects, so it can be skipped if no client is waiting for it.
 func readsOnly(request any) bool {
 	txn, ok := request.(*TxnRequest)
 	return ok && txnReadOnly(txn)
 }
 
-// applyUnlessCorrupt applies a request, but refuses writes while the CORRUPT alarm is raised.
+// applyUnlessCorrupt applies a request, but rejects writes while the CORRUPT alarm is raised.
 func (s *Server) applyUnlessCorrupt(request any, wanted bool) outcome {
-	if s.hasAlarm(AlarmCorrupt) { // etcdserver/apply/corrupt.go
+	if s.hasAlarm(AlarmCorrupt) { // as in etcdserver/apply/corrupt.go
 		switch request.(type) {
 		case *PutRequest, *DeleteRangeRequest, *TxnRequest, *CompactionRequest, *LeaseGrantRequest, *LeaseRevokeRequest:
 			return outcome{nil, ErrCorrupt}
@@ -96,7 +96,8 @@ func (s *Server) applyUnlessCorrupt(request any, wanted bool) outcome {
 	return s.applyRequest(request, wanted)
 }
 
-// applyRequest applies a request. The response is made only if somebody wants it: two of three members need none.
+// applyRequest applies a request. It skips building the response if none is needed, as on every member but the one that
+// proposed it.
 func (s *Server) applyRequest(request any, wanted bool) outcome {
 	switch r := request.(type) {
 	case *PutRequest:
@@ -136,10 +137,11 @@ func (s *Server) applyRequest(request any, wanted bool) outcome {
 	return outcome{}
 }
 
-// batchInterval is how often the database is committed (storage/backend/backend.go defaultBatchInterval).
+// batchInterval is how often the backend database is committed (storage/backend/backend.go defaultBatchInterval).
 const batchInterval = 100 * time.Millisecond
 
-// commitDue has the database committed if that was to happen since the last call: only then its size is looked at.
+// commitIfDue commits the store if a batch interval boundary has passed since the last call. The database size is
+// updated only on commit.
 func (s *Server) commitDue() {
 	if batch := int64(s.kernel.Now().Duration() / batchInterval); batch != s.batch {
 		s.batch = batch
@@ -152,8 +154,8 @@ func (s *Server) overQuota(cost int64) bool {
 	return s.store.Size()+cost >= s.config.QuotaBytes
 }
 
-// requestOverhead is what a key, or a lease, is taken to cost besides its bytes (storage/quota.go: kvOverhead,
-// leaseOverhead).
+// kvOverhead and leaseOverhead are the estimated sizes of a key and a lease beyond their own bytes, for quota checks
+// (storage/quota.go).
 const (
 	kvOverhead    = 256
 	leaseOverhead = 64
@@ -173,7 +175,7 @@ func (s *Server) applyPut(r *PutRequest, wanted bool) outcome {
 	prev := put(txn, r)
 	txn.End()
 	if full {
-		return outcome{nil, ErrNoSpace} // an answer with an error has no response
+		return outcome{nil, ErrNoSpace} // an error result carries no response
 	}
 	if !wanted {
 		return outcome{}
@@ -259,12 +261,12 @@ func (s *Server) applyAlarm(r *AlarmRequest) outcome {
 	return outcome{response, nil}
 }
 
-// raiseNoSpace has the cluster raise the alarm for this member.
+// raiseNoSpace proposes a NOSPACE alarm for this member.
 func (s *Server) raiseNoSpace() {
 	s.propose(&AlarmRequest{Action: AlarmActivate, MemberID: s.id, Alarm: AlarmNoSpace}, nobody)
 }
 
-// memberContext is what a configuration change carries about the member.
+// memberContext is the member information carried in the context of a configuration change.
 type memberContext struct {
 	Member
 	IsPromote bool `json:"isPromote"`
@@ -272,7 +274,7 @@ type memberContext struct {
 
 func encodeContext(c memberContext) []byte {
 	b, err := json.Marshal(c)
-	sim.Assert(err == nil, "a member cannot be encoded: %v", err) // cannot fail: strings and numbers
+	sim.Assert(err == nil, "a member cannot be encoded: %v", err) // cannot fail: the value contains only strings and numbers
 	return b
 }
 
@@ -302,7 +304,8 @@ func (s *Server) applyConfChange(e *pb.Entry) {
 	}
 }
 
-// validateConfChange is ValidateConfigurationChange: the last check, when the change is applied.
+// validateConfChange performs the final validation of a configuration change when it is applied, like etcd's
+// ValidateConfigurationChange.
 func (s *Server) validateConfChange(cc *pb.ConfChange) error {
 	id := cc.GetNodeId()
 	if s.cluster.removed[id] {
@@ -311,7 +314,7 @@ func (s *Server) validateConfChange(cc *pb.ConfChange) error {
 	switch cc.GetType() {
 	case pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode:
 		var about memberContext
-		_ = json.Unmarshal(cc.Context, &about) // checked when it is applied
+		_ = json.Unmarshal(cc.Context, &about) // decoding errors are caught in applyConfChange
 		if about.IsPromote {
 			if m := s.cluster.members.find(id); m == nil {
 				return ErrMemberNotFound
@@ -358,9 +361,8 @@ func (s *Server) changeMembership(cc *pb.ConfChange, about memberContext) {
 	s.peers.update()
 }
 
-// leaveCluster is what a member does that was removed: it goes on for a moment, so that others hear of it, then it
-// exits (etcdserver/server.go: releaseDelayAfterSnapshot and "the member has been permanently removed from the
-// cluster").
+// leaveCluster makes a removed member exit after a short delay, which lets the other members learn of the removal
+// (etcdserver/server.go: releaseDelayAfterSnapshot and "the member has been permanently removed from the cluster").
 func (s *Server) leaveCluster() {
 	s.scope.After(s.config.Election, "removed", s.removed)
 }
@@ -373,7 +375,7 @@ func (s *Server) removed() {
 		s.logStopped(x)
 	}
 	s.emit(sim.Story, "MemberRemoved", s.config.Name+" was removed from the cluster and ends")
-	if !s.serving.ready { // it stops before its start has ended
+	if !s.serving.ready { // the member is stopping before it has finished starting
 		s.log.info("etcdmain/main.go:44", "notifying init daemon")
 		s.log.info("etcdmain/main.go:50", "successfully notified init daemon")
 		s.fatal(listenerFailed, errStopping)

@@ -6,23 +6,23 @@ import (
 	"ksim/sim"
 )
 
-// backend is the time that commits of a member's database take.
+// backendCommitter simulates the time that a member spends committing its database.
 //
-// Models the periodic commit of etcd's backend (server/storage/backend/backend.go run, batch_tx.go, v3.6): 100 ms after
-// the last commit has ended, the next one begins if anything was written. It takes two fsyncs, during which the member
-// applies no entry and begins no read. Leaves out: commits on disks whose fsync never takes more than 2 ms, the extra
-// commit when a lease ends, and that fsyncs of the database and of the log may wait for each other.
+// Models the periodic commit of etcd's backend (server/storage/backend/backend.go run, batch_tx.go, v3.6): a commit
+// starts 100 ms after the previous one ended, if anything was written. It takes two fsyncs, during which the member
+// applies no entries and starts no reads. Leaves out: commits on disks whose fsync never exceeds 2 ms, the extra commit
+// when a lease ends, and contention between database and WAL fsyncs.
 type backend struct {
-	ended   sim.Time // the last commit
+	ended   sim.Time // when the last commit finished
 	timer   sim.Timer
-	waiting sim.Time // since when the first entry of unapplied has waited
+	waiting sim.Time // when the first entry in Server.unapplied was queued
 }
 
-// quickSync is the longest fsync at which commits take no time. chosen: they would hold up one request in 25 by 2 ms on
-// average, which is less than the recordings of real members can show.
+// fastFsyncLimit is the fsync latency up to which commits are treated as instantaneous. A heuristic: they would delay
+// one request in 25 by 2 ms on average, which is below the resolution of the recordings of real members.
 const quickSync = 2 * time.Millisecond
 
-// written arranges for the next commit.
+// scheduleCommit schedules the next commit after a write, unless one is already scheduled.
 func (b *backend) written(s *Server) {
 	if s.config.UnsafeNoFsync || s.process.Machine().Disk().LongestSync() <= quickSync || b.timer.Pending() ||
 		s.kernel.Broken("database commit") {
@@ -32,9 +32,9 @@ func (b *backend) written(s *Server) {
 		func() { b.commit(s) })
 }
 
-// commit commits the database: first its pages, then the page that points to them.
+// commit simulates a bbolt commit: one fsync for the data pages and one for the meta page.
 func (b *backend) commit(s *Server) {
-	if s.blocked { // a defragmentation commits it, too
+	if s.blocked { // a defragmentation in progress also commits the database
 		return
 	}
 	s.blocked = true
@@ -47,7 +47,7 @@ func (b *backend) commit(s *Server) {
 	})
 }
 
-// unblock applies the entries and serves the requests that have waited for the database.
+// unblock applies the entries and serves the requests that were waiting for the database.
 func (s *Server) unblock() {
 	defer s.catch()
 	s.blocked = false

@@ -10,15 +10,15 @@ import (
 	"ksim/sim/hardware"
 )
 
-// gRPC's connection back-off (grpc backoff.DefaultConfig) and least time for one attempt (grpc clientconn.go).
+// gRPC's connection backoff parameters (grpc backoff.DefaultConfig) and minimum connect timeout (grpc clientconn.go).
 const (
 	backoffBase       = time.Second
 	backoffMax        = 120 * time.Second
-	backoffJitter     = 200 // per mille, both ways
+	backoffJitter     = 200 // in thousandths, applied in both directions
 	minConnectTimeout = 20 * time.Second
 )
 
-// connState is the state of a connection to one endpoint (grpc connectivity).
+// connState is the gRPC connectivity state of the connection to one endpoint.
 type connState uint8
 
 const (
@@ -28,14 +28,14 @@ const (
 	shutdown
 )
 
-// subConn is a client's connection to one endpoint, kept up: one that is lost is dialled again at once, a failed
-// attempt is repeated after the back-off.
+// subConn maintains a client's connection to one endpoint. A lost connection is redialed immediately, and a failed
+// attempt is retried after a backoff.
 //
 // Models gRPC's addrConn and pick_first under clientv3's round_robin balancer.
 type subConn struct {
 	client   *Client
 	endpoint string
-	state    connState // as the balancer sees it: after a failure, failure until ready
+	state    connState // the state seen by the balancer; a transient failure persists until the connection is ready
 	dialing  bool
 	failures int
 	conn     *hardware.Conn
@@ -43,12 +43,12 @@ type subConn struct {
 	began    sim.Time
 	calls    []*call
 	health   sim.Timer
-	silence  sim.Timer // since something was sent that the other machine's kernel has not acknowledged
+	silence  sim.Timer // TCP_USER_TIMEOUT timer; runs while sent data is unacknowledged
 	pinged   bool
-	answered sim.Time    // the last ping that was not sent, because its answer was certain
+	answered sim.Time    // time of the last ping that was skipped because it was certain to be answered
 	drained  bool        // the member has sent GOAWAY
-	err      error       // of the last attempt to connect
-	failedBy sim.EventID // for the trace: why it failed, or why the connection was lost
+	err      error       // error from the most recent connection attempt
+	failedBy sim.EventID // the trace event that explains why the attempt failed or the connection was lost
 }
 
 func (sc *subConn) connect() {
@@ -100,7 +100,7 @@ func HasBracketedIPv4(url string) bool {
 	return bracketed && !strings.Contains(host, ":")
 }
 
-// backoff is how long after the beginning of an attempt the next may begin.
+// backoff returns the minimum time between the start of one connection attempt and the next.
 func (sc *subConn) backoff() time.Duration {
 	if sc.failures == 0 {
 		return backoffBase
@@ -113,7 +113,7 @@ func (sc *subConn) backoff() time.Duration {
 	return d - d*backoffJitter/1000 + time.Duration(sc.client.random().Int64N(int64(d)*2*backoffJitter/1000+1))
 }
 
-// failed ends an attempt to connect.
+// onConnectFailed handles a failed connection attempt and schedules the next one.
 func (sc *subConn) failed(err error) {
 	c := sc.client
 	if !sc.dialing {
@@ -137,7 +137,7 @@ func (sc *subConn) failed(err error) {
 	c.stateChanged()
 }
 
-// up is called with the member's first frame.
+// onConnected handles the member's initial settings frame.
 func (sc *subConn) up(first *settings) {
 	c := sc.client
 	if err := first.admits(c.config.Credentials); err != nil && !c.scope().Kernel().Broken("client certificate") {
@@ -151,7 +151,7 @@ func (sc *subConn) up(first *settings) {
 	c.stateChanged()
 }
 
-// lost is called when the connection has ended.
+// onConnectionLost fails the calls on a connection that has ended, and reconnects.
 func (sc *subConn) lost(conn *hardware.Conn, err error) {
 	if sc.conn != conn {
 		return
@@ -159,7 +159,7 @@ func (sc *subConn) lost(conn *hardware.Conn, err error) {
 	sc.conn = nil
 	sc.health.Stop()
 	sc.silence.Stop()
-	if sc.dialing { // before the settings came
+	if sc.dialing { // the connection ended before the settings frame arrived
 		sc.failed(fmt.Errorf("error reading server preface: %w", err))
 		return
 	}
@@ -174,8 +174,8 @@ func (sc *subConn) lost(conn *hardware.Conn, err error) {
 	sc.client.stateChanged()
 }
 
-// Run is the keepalive: a ping when nothing has come for KeepAliveTime, and the end KeepAliveTimeout later. Pings whose
-// answer is certain are not sent, and no timer runs for them.
+// Run implements gRPC keepalive. It sends a ping after KeepAliveTime without incoming data, and closes the connection
+// if nothing arrives within KeepAliveTimeout. Pings that are certain to be answered are skipped and need no timer.
 func (sc *subConn) Run() {
 	c := sc.client
 	if sc.conn == nil {
@@ -198,7 +198,7 @@ func (sc *subConn) Run() {
 		c.process.Kernel().Because(conn.Silence(heard))
 		conn.Close()
 		sc.lost(conn, errKeepalive)
-	case len(sc.calls) == 0: // no ping without a stream
+	case len(sc.calls) == 0: // gRPC sends no pings without an active stream
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
 	default:
 		if !sc.pinged {
@@ -210,7 +210,7 @@ func (sc *subConn) Run() {
 	}
 }
 
-// Resume sets the timer for the next ping, as if all the earlier ones had been sent and answered.
+// Resume schedules the next ping as if all skipped pings had been sent and answered.
 func (sc *subConn) Resume() {
 	c := sc.client
 	heard, period := max(sc.conn.Received(), sc.answered), c.config.KeepAliveTime
@@ -218,9 +218,9 @@ func (sc *subConn) Resume() {
 	sc.health = c.scope().AtRun(sc.answered.Add(period), "keepalive", sc)
 }
 
-// awaitAck ends the connection when nothing that was sent has been acknowledged for KeepAliveTimeout: gRPC sets that as
-// the socket's TCP_USER_TIMEOUT (internal/transport/http2_client.go). A process that hangs does not matter, its kernel
-// acknowledges.
+// awaitAck closes the connection if sent data stays unacknowledged for KeepAliveTimeout, which gRPC sets as the
+// socket's TCP_USER_TIMEOUT (internal/transport/http2_client.go). A hung process does not trigger this, because its
+// kernel still acknowledges data.
 func (sc *subConn) awaitAck() {
 	conn, limit := sc.conn, sc.client.config.KeepAliveTimeout
 	if sc.client.config.KeepAliveTime == 0 || sc.silence.Pending() || !conn.Unacknowledged() {
@@ -265,7 +265,7 @@ func (sc *subConn) receive(msg any) {
 	}
 }
 
-// maybeClose closes a connection that takes no new requests once its last one has ended, and dials anew.
+// maybeClose closes a draining connection once its last request has finished, and reconnects.
 func (sc *subConn) maybeClose() {
 	if !sc.drained || len(sc.calls) > 0 || sc.conn == nil {
 		return
@@ -277,7 +277,7 @@ func (sc *subConn) maybeClose() {
 	sc.connect()
 }
 
-// send puts a call on the connection.
+// send sends a call's request on the connection.
 func (sc *subConn) send(x *call) {
 	x.on = sc
 	sc.calls = append(sc.calls, x)
@@ -285,7 +285,7 @@ func (sc *subConn) send(x *call) {
 	sc.awaitAck()
 }
 
-// forget takes a call off, telling the member.
+// cancelCall removes a call from the connection and notifies the member.
 func (sc *subConn) forget(x *call) {
 	if i := slices.Index(sc.calls, x); i >= 0 {
 		sc.calls = slices.Delete(sc.calls, i, i+1)

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// BenchmarkIdleMinute is what three members cost that have nothing to do: the floor that a run's cost is measured
-// against.
+// BenchmarkIdleMinute measures the cost of three idle members, which is the baseline for the cost of a run.
 func BenchmarkIdleMinute(b *testing.B) {
 	g := newGroup(b, 1, 3)
 	g.run(10 * time.Second)
@@ -15,12 +14,12 @@ func BenchmarkIdleMinute(b *testing.B) {
 	for range b.N {
 		for range 12 {
 			g.run(5 * time.Second)
-			g.dc.Stir() // or the members would rest
+			g.dc.Stir() // otherwise the members would quiesce
 		}
 	}
 }
 
-// BenchmarkCommit is one write of 500 bytes through three members, from the client's call to the answer.
+// BenchmarkCommit measures one 500-byte write to a three-member cluster, from the client's request to the response.
 func BenchmarkCommit(b *testing.B) {
 	g := newGroup(b, 1, 3)
 	g.run(10 * time.Second)
@@ -37,7 +36,7 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkRead is one linearizable read of a key.
+// BenchmarkRead measures one linearizable read of a key.
 func BenchmarkRead(b *testing.B) {
 	g := newGroup(b, 1, 3)
 	g.run(10 * time.Second)

@@ -10,32 +10,32 @@ import (
 	"ksim/sim/hardware"
 )
 
-// clientv3's retry of unary requests (client/v3/options.go and retry_interceptor.go, v3.6).
+// clientv3's retry parameters for unary requests (client/v3/options.go and retry_interceptor.go, v3.6).
 const (
 	maxAttempts     = 100
 	retryWait       = 25 * time.Millisecond
-	retryJitter     = 100 // per mille, both ways
+	retryJitter     = 100 // in thousandths, applied in both directions
 	watchMaxBackoff = 100 * time.Millisecond
 )
 
-// Client is a client of etcd. Its callbacks run in the scope of the process that made it.
+// Client is an etcd client. Its callbacks run in the scope of the process that created it.
 //
-// Models clientv3 (client/v3, v3.6): round robin over the endpoints that are connected, gRPC's back-off, the rules
-// of which requests are sent again, watches that are resumed. Leaves out: one stream for several watches.
+// Models clientv3 (client/v3, v3.6): round robin over the connected endpoints, gRPC's backoff, the rules for which
+// requests are retried, and resuming watches. Leaves out: multiplexing several watches on one stream.
 type Client struct {
 	process *hardware.Process
 	config  ClientConfig
 	conns   []*subConn
 	turn    int
 	lastID  uint64
-	picking []*call // wait for a connection
+	picking []*call // calls waiting for a ready connection
 	watches []*watch
-	waiters []func() // wait for the first connection
+	waiters []func() // callbacks waiting for the first connection
 	closed  bool
 	calls   sim.Spares[call]
 }
 
-// NewClient makes a client of process p; it begins to dial at once.
+// NewClient returns a client that runs in process p. It starts dialing immediately.
 func NewClient(p *hardware.Process, config ClientConfig) *Client {
 	c := &Client{process: p, config: config}
 	for _, endpoint := range config.Endpoints {
@@ -47,8 +47,8 @@ func NewClient(p *hardware.Process, config ClientConfig) *Client {
 	return c
 }
 
-// WaitConnected waits at most within for the first connection, as clientv3.New does with grpc.WithBlock. Errors:
-// sim.ErrTimeout, which reads "context deadline exceeded".
+// WaitConnected waits for the first connection, as clientv3.New does with grpc.WithBlock. If the timeout expires it
+// returns sim.ErrTimeout ("context deadline exceeded").
 func (c *Client) WaitConnected(p *sim.Proc, within time.Duration) error {
 	if c.Connected() {
 		return nil
@@ -59,7 +59,8 @@ func (c *Client) WaitConnected(p *sim.Proc, within time.Duration) error {
 	return err
 }
 
-// DialError returns what the network said to the last attempt to connect, nil if it is not to blame.
+// DialError returns the network error from the most recent connection attempt, or nil if no attempt failed because of
+// the network.
 func (c *Client) DialError() error {
 	for _, sc := range c.conns {
 		if hardware.IsConnectionError(sc.err) {
@@ -69,7 +70,7 @@ func (c *Client) DialError() error {
 	return nil
 }
 
-// Connected reports whether an endpoint is connected and serves.
+// Connected reports whether any endpoint is connected and serving.
 func (c *Client) Connected() bool {
 	for _, sc := range c.conns {
 		if sc.state == ready {
@@ -79,7 +80,7 @@ func (c *Client) Connected() bool {
 	return false
 }
 
-// Close gives up all requests, watches and connections.
+// Close abandons all requests and watches and closes all connections.
 func (c *Client) Close() {
 	if c.closed {
 		return
@@ -99,7 +100,7 @@ func (c *Client) Close() {
 	c.picking, c.watches = nil, nil
 }
 
-// silence returns, for the trace, why a call has not been answered, 0 if nothing is known.
+// silenceCause returns the trace event that explains why the call has had no response, or 0 if unknown.
 func (x *call) silence() sim.EventID {
 	if x.on != nil && x.on.conn != nil {
 		return x.on.conn.Silence(x.began)
@@ -107,8 +108,8 @@ func (x *call) silence() sim.EventID {
 	return x.client.Silence(x.began)
 }
 
-// Silence returns, for the trace, why the members that the client talks to may not have answered since then: a member
-// that something waits for comes first. 0: nothing is known.
+// SilenceCause returns the trace event that may explain why the client's members have not responded since the given
+// time, or 0 if unknown. Members with calls in flight are considered first.
 func (c *Client) Silence(since sim.Time) sim.EventID {
 	for _, sc := range c.conns {
 		if sc.conn != nil && len(sc.calls) > 0 {
@@ -131,24 +132,24 @@ func (c *Client) random() *sim.Stream {
 	return c.scope().Rand("etcd client/" + c.process.Machine().Name)
 }
 
-// call is one request, through all its attempts, or one stream.
+// clientCall is one request, including its retries, or one stream.
 type call struct {
 	client   *Client
-	frame    clientRequest // what is sent, at each attempt the same
+	frame    clientRequest // the request frame, reused for every attempt
 	attempts int
 	over     bool
 	stream   bool
 	done     func(any, error)
-	answer   sim.Future[any] // instead of done, for Do
-	message  func(any)       // of a stream
+	answer   sim.Future[any] // receives the result when done is nil, as in Client.Do
+	message  func(any)       // callback for each message of a stream
 	on       *subConn
 	deadline sim.Timer
 	retry    sim.Timer
 	began    sim.Time
 }
 
-// Start is Do for callbacks: done is called once in the scope of the client's process, never before Start has
-// returned. cancel gives the request up: done is then not called.
+// Start is the callback form of Do. It calls done once in the scope of the client's process, never before Start
+// returns. Calling cancel abandons the request, and done is then not called.
 func (c *Client) Start(request any, within time.Duration, done func(response any, err error)) (cancel func()) {
 	x := &call{client: c, frame: c.frame(request), done: done}
 	x.begin(within)
@@ -168,7 +169,7 @@ func (x *call) begin(within time.Duration) {
 	x.try()
 }
 
-// Run ends a call whose time is over.
+// Run fails the call when its deadline expires.
 func (x *call) Run() {
 	x.client.process.Kernel().Because(x.silence())
 	if x.on != nil {
@@ -189,7 +190,7 @@ func (x *call) giveUp() {
 	x.deadline.Stop()
 }
 
-// leave takes the call from wherever it waits.
+// detach stops the call's retry timer and removes it from its connection or from the wait list.
 func (x *call) leave() {
 	x.retry.Stop()
 	if x.on != nil {
@@ -216,8 +217,8 @@ func (x *call) finish(response any, err error) {
 	done(response, err)
 }
 
-// try picks a connection, the next one that is ready, or waits for one: clientv3 sends with WaitForReady, so that a
-// request whose members are all away ends at its own deadline and not before (client/v3/options.go).
+// try sends the call on the next ready connection, or waits for one. clientv3 uses WaitForReady, so a request whose
+// members are all unreachable fails only at its deadline (client/v3/options.go).
 func (x *call) try() {
 	c := x.client
 	if c.closed {
@@ -243,10 +244,10 @@ func (c *Client) pick() *subConn {
 	return nil
 }
 
-// Turn has the client choose its next endpoint as after n more requests.
+// AdvanceRoundRobin advances the client's choice of endpoint as if n more requests had been sent.
 func (c *Client) Turn(n int) { c.turn += n }
 
-// stateChanged lets calls that wait for a connection go on.
+// stateChanged resumes the calls and watches that were waiting for a connection.
 func (c *Client) stateChanged() {
 	if c.closed {
 		return
@@ -271,7 +272,7 @@ func (c *Client) stateChanged() {
 	}
 }
 
-// received takes what the member says.
+// onResponse handles a response or stream message from the member.
 func (x *call) received(m *serverAnswer) {
 	switch {
 	case m.more:
@@ -286,8 +287,8 @@ func (x *call) received(m *serverAnswer) {
 	}
 }
 
-// failed decides whether the request is sent again: after a deadline that was not its own, always; reads after
-// whatever is "unavailable"; writes never, for they may have been done.
+// onFailure retries or fails the call. Server-side deadline and cancellation errors are always retried. Unavailable
+// errors are retried only for repeatable requests, because a write may already have been applied.
 func (x *call) failed(err error) {
 	x.tell(err)
 	x.on = nil
@@ -305,7 +306,7 @@ func (x *call) failed(err error) {
 	x.retry = x.client.scope().After(x.wait(), "etcd client retry", x.try)
 }
 
-// tell reports a failed attempt. Streams are not tried again, and nothing is said of them.
+// reportFailure passes a failed attempt to the configured callback. Streams are neither retried nor reported.
 func (x *call) tell(err error) {
 	failed := x.client.config.Failed
 	if failed == nil || x.over || x.stream {
@@ -318,7 +319,8 @@ func (x *call) tell(err error) {
 	failed(a)
 }
 
-// whyNotConnected is what a request says that has found no connection in its time (grpc picker_wrapper.go, v1.7x).
+// notConnectedMessage returns gRPC's error text for a request that timed out while waiting for a connection (grpc
+// picker_wrapper.go, v1.7x).
 func (c *Client) whyNotConnected() string {
 	for _, sc := range c.conns {
 		if sc.err != nil {
@@ -328,8 +330,8 @@ func (c *Client) whyNotConnected() string {
 	return "context deadline exceeded while waiting for connections to become ready"
 }
 
-// wait is how long until the next attempt: nothing until a majority of the endpoints has been asked, then 25 ms
-// (roundRobinQuorumBackoff).
+// retryDelay returns the delay before the next attempt: none until a quorum of endpoints has been tried, and then about
+// 25 ms (roundRobinQuorumBackoff).
 func (x *call) wait() time.Duration {
 	quorum := len(x.client.conns)/2 + 1
 	if x.attempts%quorum != 0 {
@@ -343,7 +345,7 @@ func jittered(d time.Duration, perMille int64, r *sim.Stream) time.Duration {
 	return d - time.Duration(span) + time.Duration(r.Int64N(2*span+1))
 }
 
-// repeatable reports whether a request may be sent again without doing something twice (client/v3/retry.go).
+// isRepeatable reports whether a request is safe to retry (client/v3/retry.go).
 func repeatable(request any) bool {
 	switch request.(type) {
 	case *RangeRequest, *LeaseTimeToLiveRequest, *LeaseLeasesRequest, *LeaseGrantRequest, *LeaseRevokeRequest,

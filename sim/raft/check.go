@@ -1,7 +1,6 @@
 package raft
 
-// Models the checks that etcd's gRPC front makes before a request goes anywhere
-// (server/etcdserver/api/v3rpc/key.go, v3.6).
+// Models the validation that etcd's gRPC layer performs on each request (server/etcdserver/api/v3rpc/key.go, v3.6).
 
 func checkRequest(request any, maxTxnOps int) error {
 	switch r := request.(type) {
@@ -84,10 +83,10 @@ func checkOp(o *RequestOp, maxOps int) error {
 	return ErrKeyNotFound
 }
 
-// checkOverlaps refuses operations that put a key twice, or put one that others delete; it returns what is put and
-// deleted.
+// checkOverlaps rejects operations that put a key twice, or put a key that another operation deletes. It returns the
+// keys put and the ranges deleted.
 func checkOverlaps(ops []RequestOp) (puts map[string]bool, deletes []*DeleteRangeRequest, err error) {
-	if len(ops) == 1 && ops[0].Txn == nil { // by far the most frequent case
+	if len(ops) == 1 && ops[0].Txn == nil { // fast path for the most common case
 		return nil, nil, nil
 	}
 	puts = map[string]bool{}
@@ -101,7 +100,7 @@ func checkOverlaps(ops []RequestOp) (puts map[string]bool, deletes []*DeleteRang
 		if nested == nil {
 			continue
 		}
-		here := map[string]bool{} // of either branch: they exclude each other
+		here := map[string]bool{} // keys put by either branch; only one branch runs, so they may overlap
 		var deeper []*DeleteRangeRequest
 		for _, part := range [...][]RequestOp{nested.Success, nested.Failure} {
 			partPuts, partDeletes, err := checkOverlaps(part)
@@ -114,7 +113,7 @@ func checkOverlaps(ops []RequestOp) (puts map[string]bool, deletes []*DeleteRang
 			if len(part) == 1 && part[0].DeleteRange != nil {
 				partDeletes = []*DeleteRangeRequest{part[0].DeleteRange}
 			}
-			for key := range partPuts { // any order: the same error for each
+			for key := range partPuts { // any order: every conflicting key gives the same error
 				if puts[key] || deletesKey(deletes, key) {
 					return nil, nil, ErrDuplicateKey
 				}
@@ -122,7 +121,7 @@ func checkOverlaps(ops []RequestOp) (puts map[string]bool, deletes []*DeleteRang
 			}
 			deeper = append(deeper, partDeletes...)
 		}
-		for key := range here { // any order: into a map
+		for key := range here { // any order: the loop only fills a map
 			puts[key] = true
 		}
 		deletes = append(deletes, deeper...)

@@ -6,36 +6,36 @@ import (
 	"ksim/sim"
 )
 
-// ClientConfig says whom a client talks to and how patiently.
+// ClientConfig holds an etcd client's endpoints, keepalive settings and credentials.
 type ClientConfig struct {
-	Endpoints        []string      // "machine:port" or URLs; "127.0.0.1:2379" is the own machine
-	KeepAliveTime    time.Duration // 0: off. kube-apiserver: 30s
-	KeepAliveTimeout time.Duration // kube-apiserver: 10s
-	Credentials      *Credentials  // nil: those of a client that is set up well, as an API server's
-	Failed           func(Attempt) // told of each attempt that failed, as clientv3's log is; nil: nobody
-	// StrictURLs is set for programs whose URL parser allows brackets only around IPv6 addresses. They dial a URL such
-	// as https://[127.0.0.1]:2379 as if all of it were an address, and never connect.
+	Endpoints        []string      // "machine:port" or URLs; "127.0.0.1:2379" is the local machine
+	KeepAliveTime    time.Duration // 0 disables keepalive; kube-apiserver uses 30s
+	KeepAliveTimeout time.Duration // kube-apiserver uses 10s
+	Credentials      *Credentials  // nil stands for valid credentials, such as an API server's
+	Failed           func(Attempt) // if set, called for each failed attempt, where clientv3 would log it
+	// StrictURLs is set for programs whose URL parser allows brackets only around IPv6 addresses. They treat a URL such
+	// as https://[127.0.0.1]:2379 as a literal address and never connect.
 	StrictURLs bool
-	// Unreachable is told of each attempt to connect that failed, as gRPC's log is; nil: nobody.
+	// OnDialFailed, if set, is called for each failed connection attempt, where gRPC would log it.
 	Unreachable func(endpoint string, err error)
 }
 
-// Attempt is one try of a request, that failed.
+// Attempt describes one failed attempt to send a request.
 type Attempt struct {
 	Request any
-	Number  int    // from 0
-	Member  string // who was asked, "machine:port"; "": nobody, there was no connection
-	Err     error  // with its gRPC code
+	Number  int    // attempt number, starting at 0
+	Member  string // the endpoint used, as "machine:port"; "" if there was no connection
+	Err     error  // the error, including its gRPC code
 }
 
-// Do sends any request of this package and waits at most within (sim.Forever: no limit) for its answer; the answer
-// to an XRequest is an *XResponse. Errors: *Error, or sim.ErrTimeout when the client's own time is over.
+// Do sends any request type of this package and waits for the response; an XRequest gets an *XResponse. It returns an
+// *Error on failure, or sim.ErrTimeout if the timeout expires (sim.Forever means no timeout).
 func (c *Client) Do(p *sim.Proc, request any, within time.Duration) (any, error) {
 	x := c.calls.Take()
 	x.client, x.frame = c, c.frame(request)
 	x.begin(within)
 	response, err := x.answer.Await(p, sim.Forever)
-	if err == nil && x.attempts == 1 { // the only member that was asked has answered
+	if err == nil && x.attempts == 1 { // with a single successful attempt, no member still refers to the call
 		c.calls.Give(x)
 	}
 	return response, err
@@ -54,27 +54,27 @@ func start[R any](c *Client, request any, within time.Duration, done func(R, err
 	})
 }
 
-// Range reads keys.
+// Range reads a key or a range of keys.
 func (c *Client) Range(p *sim.Proc, r *RangeRequest, within time.Duration) (*RangeResponse, error) {
 	return do[*RangeResponse](c, p, r, within)
 }
 
-// StartRange is Range for callbacks.
+// StartRange is the callback form of Range.
 func (c *Client) StartRange(r *RangeRequest, within time.Duration, done func(*RangeResponse, error)) (cancel func()) {
 	return start(c, r, within, done)
 }
 
-// Put sets a key.
+// Put writes a key.
 func (c *Client) Put(p *sim.Proc, r *PutRequest, within time.Duration) (*PutResponse, error) {
 	return do[*PutResponse](c, p, r, within)
 }
 
-// StartPut is Put for callbacks.
+// StartPut is the callback form of Put.
 func (c *Client) StartPut(r *PutRequest, within time.Duration, done func(*PutResponse, error)) (cancel func()) {
 	return start(c, r, within, done)
 }
 
-// DeleteRange deletes keys.
+// DeleteRange deletes a key or a range of keys.
 func (c *Client) DeleteRange(p *sim.Proc, r *DeleteRangeRequest, within time.Duration) (*DeleteRangeResponse, error) {
 	return do[*DeleteRangeResponse](c, p, r, within)
 }
@@ -84,28 +84,28 @@ func (c *Client) Txn(p *sim.Proc, r *TxnRequest, within time.Duration) (*TxnResp
 	return do[*TxnResponse](c, p, r, within)
 }
 
-// StartTxn is Txn for callbacks.
+// StartTxn is the callback form of Txn.
 func (c *Client) StartTxn(r *TxnRequest, within time.Duration, done func(*TxnResponse, error)) (cancel func()) {
 	return start(c, r, within, done)
 }
 
-// Compact forgets old revisions.
+// Compact discards the history before a revision.
 func (c *Client) Compact(p *sim.Proc, r *CompactionRequest, within time.Duration) (*CompactionResponse, error) {
 	return do[*CompactionResponse](c, p, r, within)
 }
 
-// LeaseGrant makes a lease.
+// LeaseGrant creates a lease.
 func (c *Client) LeaseGrant(p *sim.Proc, r *LeaseGrantRequest, within time.Duration) (*LeaseGrantResponse, error) {
 	return do[*LeaseGrantResponse](c, p, r, within)
 }
 
-// StartLeaseGrant is LeaseGrant for callbacks.
+// StartLeaseGrant is the callback form of LeaseGrant.
 func (c *Client) StartLeaseGrant(r *LeaseGrantRequest, within time.Duration,
 	done func(*LeaseGrantResponse, error)) (cancel func()) {
 	return start(c, r, within, done)
 }
 
-// LeaseRevoke ends a lease.
+// LeaseRevoke revokes a lease and deletes its keys.
 func (c *Client) LeaseRevoke(p *sim.Proc, r *LeaseRevokeRequest, within time.Duration) (*LeaseRevokeResponse, error) {
 	return do[*LeaseRevokeResponse](c, p, r, within)
 }
@@ -116,7 +116,7 @@ func (c *Client) LeaseKeepAlive(p *sim.Proc, r *LeaseKeepAliveRequest,
 	return do[*LeaseKeepAliveResponse](c, p, r, within)
 }
 
-// LeaseTimeToLive asks about a lease.
+// LeaseTimeToLive returns a lease's remaining TTL.
 func (c *Client) LeaseTimeToLive(p *sim.Proc, r *LeaseTimeToLiveRequest,
 	within time.Duration) (*LeaseTimeToLiveResponse, error) {
 	return do[*LeaseTimeToLiveResponse](c, p, r, within)
@@ -127,7 +127,8 @@ func (c *Client) LeaseLeases(p *sim.Proc, within time.Duration) (*LeaseLeasesRes
 	return do[*LeaseLeasesResponse](c, p, &LeaseLeasesRequest{}, within)
 }
 
-// Status asks the first endpoint about itself. Use a client of its own for each member that is asked.
+// Status returns the status of the endpoint that serves the request. To query a specific member, use a client with only
+// that endpoint.
 func (c *Client) Status(p *sim.Proc, within time.Duration) (*StatusResponse, error) {
 	return do[*StatusResponse](c, p, &StatusRequest{}, within)
 }
@@ -154,13 +155,13 @@ func (c *Client) MemberUpdate(p *sim.Proc, r *MemberUpdateRequest,
 	return do[*MemberChangeResponse](c, p, r, within)
 }
 
-// MemberPromote makes a learner a voter.
+// MemberPromote promotes a learner to a voting member.
 func (c *Client) MemberPromote(p *sim.Proc, r *MemberPromoteRequest,
 	within time.Duration) (*MemberChangeResponse, error) {
 	return do[*MemberChangeResponse](c, p, r, within)
 }
 
-// MoveLeader has the leader, which must be the endpoint, hand its lead over.
+// MoveLeader transfers leadership to another member. The client's endpoint must be the current leader.
 func (c *Client) MoveLeader(p *sim.Proc, r *MoveLeaderRequest, within time.Duration) (*MoveLeaderResponse, error) {
 	return do[*MoveLeaderResponse](c, p, r, within)
 }
@@ -170,12 +171,12 @@ func (c *Client) Alarm(p *sim.Proc, r *AlarmRequest, within time.Duration) (*Ala
 	return do[*AlarmResponse](c, p, r, within)
 }
 
-// HashKV asks the endpoint for a hash over its store.
+// HashKV returns a hash of the endpoint's key-value store.
 func (c *Client) HashKV(p *sim.Proc, r *HashKVRequest, within time.Duration) (*HashKVResponse, error) {
 	return do[*HashKVResponse](c, p, r, within)
 }
 
-// Defragment has the endpoint give back free pages.
+// Defragment makes the endpoint release the free pages in its database.
 func (c *Client) Defragment(p *sim.Proc, within time.Duration) (*DefragmentResponse, error) {
 	return do[*DefragmentResponse](c, p, &DefragmentRequest{}, within)
 }

@@ -69,8 +69,8 @@ func TestWatchOfCompactedRevisionsIsCanceled(t *testing.T) {
 	assert.Equal(t, error(ErrCompacted), last.Err)
 }
 
-// grpc's attempts against an endpoint that refuses come at 0, 1, 2.7, 5, 9, 16, 27, 43 s, give or take a fifth of
-// each wait.
+// gRPC redials an endpoint that refuses connections at about 0, 1, 2.7, 5, 9, 16, 27 and 43 s, with 20% jitter on each
+// wait.
 func TestDialsBackOffAsGrpcDoes(t *testing.T) {
 	g := newGroup(t, 13, 1)
 	g.run(3 * time.Second)
@@ -96,12 +96,12 @@ func TestDialsBackOffAsGrpcDoes(t *testing.T) {
 	}
 	assert.GreaterOrEqual(t, len(at), 7)
 	_, err := g.ask(c, &PutRequest{Key: []byte("a")}, 5*time.Second)
-	assert.EqualError(t, err, "context deadline exceeded") // it waits for a connection
+	assert.EqualError(t, err, "context deadline exceeded") // the request waits for a connection
 }
 
-// A write sent to a leader that has lost its majority, unknown to itself, gets the plain time-out after 7 s and is
-// not sent again; one sent when there is no leader comes back as a deadline, and is sent again until the caller's
-// own time is over.
+// A write sent to a leader that has lost quorum but does not know it yet fails with "request timed out" after 7 s and
+// is not retried. A write sent while there is no leader fails with a deadline error and is retried until the caller's
+// own timeout.
 func TestWritesWithoutQuorum(t *testing.T) {
 	g := newGroup(t, 14, 3)
 	g.run(5 * time.Second)
@@ -182,7 +182,7 @@ func TestATransactionSucceedsOnlyIfAllItsComparisonsHold(t *testing.T) {
 func TestLeasesExpireAndAreKeptAlive(t *testing.T) {
 	g := newGroup(t, 16, 3)
 	g.run(5 * time.Second)
-	c := g.client(g.machines[(g.leader()+1)%3].Name) // a follower sends renewals to the leader
+	c := g.client(g.machines[(g.leader()+1)%3].Name) // a follower forwards renewals to the leader
 	g.run(time.Second)
 	r, err := g.ask(c, &LeaseGrantRequest{TTL: 5}, time.Second)
 	require.NoError(t, err)
@@ -206,7 +206,7 @@ func TestLeasesExpireAndAreKeptAlive(t *testing.T) {
 	assert.Equal(t, error(ErrLeaseNotFound), err)
 }
 
-// Kills survived by groups of 1 to 7 members: 0, 0, 1, 1, 2, 2, 3.
+// Clusters of 1 to 7 members tolerate 0, 0, 1, 1, 2, 2 and 3 failed members.
 func TestAMinorityMayDie(t *testing.T) {
 	for n, survives := range []int{0, 0, 0, 1, 1, 2, 2, 3} {
 		if n == 0 {
@@ -252,10 +252,10 @@ func TestHealthEndpoints(t *testing.T) {
 	assert.Contains(t, get("/readyz"), "503 ")
 }
 
-// A member that loses power holds the requests that were sent to it until the client's kernel gives the connection up,
-// 10 s after the first of them; a member that hangs until a ping has not been answered, after 40 s.
+// Requests to a member that has lost power hang until the client's TCP user timeout closes the connection, 10 s after
+// the first of them. Requests to a hung member wait until a keepalive ping fails, after 40 s.
 func TestSilentMembersAreGivenUpByTheKernelAndHangingOnesByAPing(t *testing.T) {
-	for name, c := range map[string]struct { // any order: each by itself
+	for name, c := range map[string]struct { // any order: the test cases are independent
 		inject func(g *group, member int)
 		least  time.Duration
 	}{
@@ -283,16 +283,16 @@ func TestSilentMembersAreGivenUpByTheKernelAndHangingOnesByAPing(t *testing.T) {
 	}
 }
 
-// Pings on a sound connection are left out. When the member hangs, they must go on as if they had been sent all along.
+// Pings on a healthy connection are skipped. When the member hangs, they must resume on their original schedule.
 func TestPingsKeepTheirRhythmThroughALongSilence(t *testing.T) {
 	g := newGroup(t, 31, 1)
 	g.run(5 * time.Second)
 	client := g.client("m1")
 	g.run(7 * time.Second)
-	client.Watch(&WatchRequest{Key: []byte("a")}, func(*WatchResponse) {}) // its answer is the last thing received
+	client.Watch(&WatchRequest{Key: []byte("a")}, func(*WatchResponse) {}) // the watch's response is the last data received
 	g.run(4*30*time.Second + 12*time.Second)
 	g.members[0].Signal(hardware.SIGSTOP)
-	g.run(27 * time.Second) // the fifth ping goes out after 18 s, and is given up 10 s later
+	g.run(27 * time.Second) // the fifth ping is sent after 18 s and times out 10 s later
 	assert.True(t, client.Connected())
 	g.run(2 * time.Second)
 	assert.False(t, client.Connected())

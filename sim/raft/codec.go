@@ -7,10 +7,10 @@ import (
 	"ksim/sim"
 )
 
-// What is proposed to raft is encoded by hand: values that come out of an entry are parts of its bytes, so that all
-// members, which share the entry, share the values too.
+// Raft proposals use a hand-written encoding. Decoded values alias the entry's bytes, so members that share an entry
+// also share its values.
 
-// proposalKind says what an entry holds.
+// proposalKind identifies the type of request in a raft entry.
 type proposalKind byte
 
 const (
@@ -21,24 +21,24 @@ const (
 	proposeLeaseGrant
 	proposeLeaseRevoke
 	proposeAlarm
-	proposeMemberAttributes // what a member publishes of itself
+	proposeMemberAttributes // a member's name and client URLs
 	proposeClusterVersion
 )
 
-// memberAttributes is what a member publishes of itself.
+// memberAttributes is the proposal with which a member publishes its name and client URLs.
 type memberAttributes struct {
 	MemberID   uint64
 	Name       string
 	ClientURLs []string
 }
 
-// clusterVersionSet is what the leader publishes of the cluster.
+// clusterVersionSet is the proposal with which the leader publishes the cluster version.
 type clusterVersionSet struct{ Version string }
 
 type encoder struct {
 	b     []byte
-	last  []byte // the key that was written last
-	saved int    // bytes that were not written because a key is the last one
+	last  []byte // the most recently written key
+	saved int    // bytes omitted because a key repeated the previous one
 }
 
 func (e *encoder) uint(n uint64)  { e.b = binary.AppendUvarint(e.b, n) }
@@ -46,8 +46,8 @@ func (e *encoder) int(n int64)    { e.b = binary.AppendVarint(e.b, n) }
 func (e *encoder) byte(n byte)    { e.b = append(e.b, n) }
 func (e *encoder) bytes(b []byte) { e.b = append(binary.AppendUvarint(e.b, uint64(len(b))), b...) }
 
-// key writes a key. Kubernetes' transactions compare, put and read the same one, and it lives as long as the value
-// does. A key is never empty.
+// key writes a key, or an empty marker if it repeats the previous key; real keys are never empty. Kubernetes
+// transactions compare, put and read the same key, and the entry stays in memory as long as the value does.
 func (e *encoder) key(k []byte) {
 	if len(k) > 0 && bytes.Equal(k, e.last) {
 		e.byte(0)
@@ -66,8 +66,8 @@ func (e *encoder) bool(v bool) {
 	}
 }
 
-// encodeProposal appends the bytes of an entry to b: kind, request ID, request; and says how long etcd takes the
-// request to be.
+// encodeProposal appends an entry's kind, request ID and request to b. It also returns the size that counts toward
+// etcd's request size limit.
 func encodeProposal(b []byte, id uint64, request any) (data []byte, size int) {
 	e := encoder{b: b}
 	switch r := request.(type) {
@@ -163,7 +163,7 @@ func (e *encoder) ops(ops []RequestOp) {
 	e.uint(uint64(len(ops)))
 	for i := range ops {
 		switch o := &ops[i]; {
-		case o.Range != nil && isGet(o.Range): // what Kubernetes asks for when its comparison fails
+		case o.Range != nil && isGet(o.Range): // the read that Kubernetes makes when its comparison fails
 			e.byte(5)
 			e.key(o.Range.Key)
 		case o.Range != nil:
@@ -186,7 +186,7 @@ func (e *encoder) ops(ops []RequestOp) {
 
 type decoder struct {
 	b    []byte
-	last []byte // the key that was read last
+	last []byte // the most recently read key
 }
 
 func (d *decoder) uint() uint64 {
@@ -209,7 +209,7 @@ func (d *decoder) byte() byte {
 
 func (d *decoder) bool() bool { return d.byte() != 0 }
 
-// bytes returns a part of the entry, which never changes; its capacity is cut so that nobody appends into the entry.
+// bytes returns a slice of the immutable entry. Its capacity is limited so that an append cannot overwrite the entry.
 func (d *decoder) bytes() []byte {
 	n := d.uint()
 	b := d.b[:n:n]
@@ -257,8 +257,8 @@ func decodeProposal(data []byte, memory *simpleTxn) (id uint64, request any) {
 	return id, request
 }
 
-// simpleTxn has the memory of a decoded transaction of the common form, as one piece: one comparison, one operation
-// whether it holds or not.
+// simpleTxn provides storage, in a single allocation, for the common form of transaction: one comparison and one
+// operation per branch.
 type simpleTxn struct {
 	txn              TxnRequest
 	compare          [1]Compare
@@ -314,7 +314,7 @@ func (d *decoder) ops(one *[1]RequestOp, memory *simpleTxn) []RequestOp {
 			ops[i].Range = &get
 		case 5:
 			get := &memory.get
-			if len(get.Key) > 0 { // taken: a key is never empty
+			if len(get.Key) > 0 { // the preallocated request is already in use, since keys are never empty
 				get = new(RangeRequest)
 			}
 			get.Key = d.key()
@@ -335,11 +335,11 @@ func (d *decoder) ops(one *[1]RequestOp, memory *simpleTxn) []RequestOp {
 	return ops
 }
 
-// entries decodes what was proposed once for all members, which share the bytes of an entry. It holds nothing of a
-// member's state: every answer is what the bytes say, whoever asked before.
+// entryCache decodes each raft entry once for all members, which share the entry's bytes. It holds no member state:
+// results depend only on the bytes.
 type entries struct{ recent [recentEntries]decodedEntry }
 
-// decodedEntry holds on to data, so that no other entry can lie at the same place.
+// decodedEntry is a cached decoding. It retains data, so that no other entry can reuse the same address.
 type decodedEntry struct {
 	data    []byte
 	id      uint64
@@ -347,7 +347,8 @@ type decodedEntry struct {
 	memory  simpleTxn
 }
 
-// chosen: members apply an entry within milliseconds of each other.
+// entryCacheSize is the number of decoded entries kept. A heuristic: members apply an entry within milliseconds of each
+// other.
 const recentEntries = 1 << 7
 
 type entriesKey struct{}
@@ -356,8 +357,8 @@ func entriesOf(k *sim.Kernel) *entries {
 	return k.Memo(entriesKey{}, func() any { return new(entries) }).(*entries)
 }
 
-// decode returns what an entry holds, which is not empty. The request is shared: it must not be changed, nor kept
-// longer than it takes to apply it.
+// decode returns the request in a non-empty entry. The request is shared, so it must not be modified or retained after
+// it has been applied.
 func (m *entries) decode(index uint64, data []byte) (id uint64, request any) {
 	e := &m.recent[index%recentEntries]
 	if len(e.data) != len(data) || &e.data[0] != &data[0] {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// What is proposed comes out of its entry as it went in, whether keys repeat, differ, or lie in nested transactions.
+// Proposals survive encoding and decoding, whether their keys repeat, differ or appear in nested transactions.
 func TestWhatIsProposedComesBackFromItsEntry(t *testing.T) {
 	a, b, end := []byte("/registry/a"), []byte("/registry/b"), []byte("/registry/c")
 	get := func(key []byte) RequestOp { return RequestOp{Range: &RangeRequest{Key: key, RangeEnd: end, Limit: 3}} }

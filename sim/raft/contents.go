@@ -9,18 +9,18 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// Contents is all that a database holds, for writing it as a real file. Nothing in it may be changed.
+// Contents is everything in a database, as needed to write a real database file. It must not be modified.
 type Contents struct {
 	Store          *mvcc.Snapshot
-	Index, Term    uint64 // of the last entry that was applied
+	Index, Term    uint64 // index and term of the last applied entry
 	ConfState      *pb.ConfState
 	Members        []Member
 	Removed        []uint64 // the IDs of former members
-	ClusterVersion string   // "": the members have not agreed on one yet
+	ClusterVersion string   // "" if the members have not agreed on a version yet
 	Alarms         []AlarmMember
 }
 
-// Contents returns all that the database holds.
+// Contents returns everything that the database holds.
 func (d *Database) Contents() *Contents {
 	return &Contents{Store: d.store, Index: d.index, Term: d.term, ConfState: d.confState, Members: d.cluster.list(),
 		Removed: slices.Sorted(maps.Keys(d.cluster.removed)), ClusterVersion: d.cluster.version, Alarms: d.alarms}

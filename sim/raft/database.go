@@ -15,16 +15,16 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// Database is what a member's database file holds, and what etcdctl snapshot save writes. It is immutable.
+// Database is the immutable content of a member's database file or of a snapshot saved by etcdctl.
 type Database struct {
 	store     *mvcc.Snapshot
 	cluster   *membership
 	alarms    []AlarmMember
-	index     uint64 // the consistent index: what is applied
+	index     uint64 // the consistent index, which is the index of the last applied entry
 	term      uint64
 	confState *pb.ConfState
 	version   string
-	hashed    bool // it ends with its SHA-256, as a saved snapshot does
+	hashed    bool // the file ends with its SHA-256, as a saved snapshot does
 	damaged   bool
 }
 
@@ -36,13 +36,13 @@ func (d *Database) Size() int64 {
 	return d.store.Size()
 }
 
-// PagesSize returns the size of the database in the file, without its hash.
+// PagesSize returns the size of the database pages in bytes, excluding any trailing hash.
 func (d *Database) PagesSize() int64 { return d.store.Size() }
 
-// SizeInUse returns how much of that is in use.
+// SizeInUse returns the size of the pages in use, in bytes.
 func (d *Database) SizeInUse() int64 { return d.store.SizeInUse() }
 
-// Defragmented returns the database in a file without unused pages.
+// Defragmented returns a copy of the database without free pages.
 func (d *Database) Defragmented() *Database {
 	smaller := *d
 	smaller.store = d.store.Defragmented()
@@ -52,17 +52,16 @@ func (d *Database) Defragmented() *Database {
 // Revision returns the newest revision in the database.
 func (d *Database) Revision() int64 { return d.store.Revision() }
 
-// Keys returns how many keys the database holds.
+// Keys returns the number of keys in the database.
 func (d *Database) Keys() int { return d.store.Len() }
 
-// Records returns how many records there are in all buckets of the file: versions of keys, leases, members and what
-// etcd notes of itself.
+// Records returns the number of records in all buckets of the file: key versions, leases, members and etcd's metadata.
 func (d *Database) Records() int {
 	const meta = 5 // consistent_index, term, confState, finishedCompactRev, storageVersion (storage/schema, v3.6)
 	return d.store.Versions() + len(d.cluster.members) + len(d.alarms) + meta
 }
 
-// Version returns the storage version, as 3.6.0.
+// Version returns the storage version, such as 3.6.0.
 func (d *Database) Version() string { return storageVersion(d.version) }
 
 // Hash returns the checksum that etcdutl snapshot status prints.
@@ -78,10 +77,12 @@ func (d *Database) Hash() uint32 {
 	return crc32.Update(hash, crc32.IEEETable, []byte(d.version))
 }
 
-// ErrLeased is the panic of etcdutl hashkv when a key of the file has a lease (storage/mvcc/kvstore.go restore, v3.6).
+// ErrLeased is the error with which etcdutl hashkv panics if a key in the file has a lease (storage/mvcc/kvstore.go
+// restore, v3.6).
 var ErrLeased = errors.New("no lessor to attach lease")
 
-// HashKV returns the hash that members with the same content have at a revision, 0 for the newest.
+// HashKV returns the key-value hash at a revision, or at the latest one if revision is 0. Members with the same content
+// have the same hash.
 func (d *Database) HashKV(revision int64) (*HashKVResponse, error) {
 	s := d.store.Store()
 	leased := false
@@ -96,32 +97,32 @@ func (d *Database) HashKV(revision int64) (*HashKVResponse, error) {
 	return &HashKVResponse{Hash: hash, HashRevision: at, CompactRevision: compactedAt(s)}, err
 }
 
-// HasHash reports whether the file ends with a hash: a saved snapshot does, a copy of member/snap/db does not.
+// HasHash reports whether the file ends with a hash. A saved snapshot does; a copy of member/snap/db does not.
 func (d *Database) HasHash() bool { return d.hashed }
 
 // Damaged reports whether the content does not match the hash.
 func (d *Database) Damaged() bool { return d.damaged }
 
-// Corrupt returns the file with some of its bytes changed.
+// Corrupt returns a copy of the database that is marked as damaged.
 func (d *Database) Corrupt() *Database {
 	bad := *d
 	bad.damaged = true
 	return &bad
 }
 
-// WithoutHash returns what a copy of member/snap/db holds, or a saved snapshot whose end is missing.
+// WithoutHash returns a copy without the trailing hash, like a copy of member/snap/db or a truncated snapshot.
 func (d *Database) WithoutHash() *Database {
 	bare := *d
 	bare.hashed = false
 	return &bare
 }
 
-// metadata is the database as a raft snapshot.
+// metadata returns the raft snapshot metadata for the database.
 func (d *Database) metadata() *pb.SnapshotMetadata {
 	return &pb.SnapshotMetadata{ConfState: d.confState, Index: new(d.index), Term: new(d.term)}
 }
 
-// restored makes the database that etcdutl snapshot restore writes for a new cluster.
+// restored returns the database that etcdutl snapshot restore writes for a new cluster.
 func (d *Database) restored(cluster *membership, bump int64, markCompacted bool) *Database {
 	fresh := &Database{store: d.store, cluster: cluster, version: d.version, term: 1, alarms: d.alarms}
 	if bump > 0 || markCompacted {
@@ -132,18 +133,18 @@ func (d *Database) restored(cluster *membership, bump int64, markCompacted bool)
 		fresh.confState.Voters = append(fresh.confState.Voters, m.ID)
 	}
 	slices.Sort(fresh.confState.Voters)
-	fresh.index = uint64(len(cluster.members)) // one entry for each member, as etcdutl writes
+	fresh.index = uint64(len(cluster.members)) // etcdutl writes one entry per member
 	return fresh
 }
 
-// liveDatabase is the database file of a member that runs: whoever reads or copies it finds what the member has
-// applied. When the member has ended, or its machine has lost power, it is what was saved last.
+// liveDatabase is the database file of a running member. Reading or copying it yields everything that the member has
+// applied. Once the member has exited or lost power, it yields the last saved state.
 type liveDatabase struct {
 	server *Server
 	saved  *Database
 }
 
-// Now implements hardware.Live.
+// Now implements hardware.LiveContent.
 func (l *liveDatabase) Now() hardware.Content {
 	if l.server.scope.Alive() && l.server.confState != nil {
 		return l.server.database()
@@ -154,12 +155,12 @@ func (l *liveDatabase) Now() hardware.Content {
 // Size implements hardware.Content.
 func (l *liveDatabase) Size() int64 { return l.Now().Size() }
 
-// save puts a database into the member's file. Errors: the disk is full.
+// saveDatabase writes db to the member's database file. It returns an error if the disk is full.
 func (s *Server) save(db *Database) error {
 	return s.process.Machine().Disk().Write(s.config.dbPath(), &liveDatabase{s, db})
 }
 
-// openFiles makes a member's files, so far as they are not there. On a full disk, what comes next says so.
+// openFiles creates the member's files if they do not exist. A full disk is reported by the next write instead.
 func (s *Server) openFiles(db *Database) {
 	if db == nil {
 		db = &Database{store: mvcc.New().Snapshot(), cluster: newMembership(), confState: &pb.ConfState{},
@@ -169,19 +170,20 @@ func (s *Server) openFiles(db *Database) {
 	s.wal.log.Allocated = segmentSize
 }
 
-// maxSnapshots is --max-snapshots: how many files of snapshots are kept.
+// maxSnapshots is the number of snapshot files kept (--max-snapshots).
 const maxSnapshots = 5
 
-// sized is a file of which only the size matters.
+// placeholderFile is file content that has only a size.
 type sized int64
 
 // Size implements hardware.Content.
 func (n sized) Size() int64 { return int64(n) }
 
-// noteSnapshot leaves the file that says where a snapshot was taken, and removes the oldest ones.
+// writeSnapFile writes the .snap file that marks a snapshot's position, and removes the oldest such files.
 func (s *Server) noteSnapshot(db *Database) {
 	disk, dir := s.process.Machine().Disk(), path.Dir(s.config.dbPath())
-	// chosen: the size of the second API's store, which is as good as empty. Nobody misses it on a full disk.
+	// An estimate of the size of the nearly empty v2 store; not measured. Nothing reads the file, so a full disk is
+	// ignored.
 	const size = 8 << 10
 	_ = disk.WriteSync(fmt.Sprintf("%s/%016x-%016x.snap", dir, db.term, db.index), sized(size))
 	marks := slices.DeleteFunc(disk.List(dir), func(name string) bool {

@@ -5,43 +5,43 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Direct is one connection to one member, without clientv3's retries and balancing. It serves a real client, which has
-// its own.
+// DirectConn is a connection to a single member, without clientv3's retries and load balancing. It is used for real
+// clients, which do those themselves.
 type Direct struct {
 	conn     *hardware.Conn
 	ready    func()
 	ended    func(error)
-	member   *settings // nil: the member does not serve yet
+	member   *settings // the member's settings frame; nil until it is serving
 	told     Metadata
 	lastID   uint64
 	calls    map[uint64]Listener
 	draining bool
 }
 
-// Metadata is what a client sends along with a request.
+// Metadata is the gRPC metadata that a client sends with a request.
 type Metadata struct {
-	RequireLeader bool // a member without a leader refuses the request at once
+	RequireLeader bool // a member without a leader rejects the request immediately
 }
 
-// Listener gets the messages of a stream, for which more is true, and then the answer to a request. It must not keep a
-// message of a stream.
+// ResponseFunc is called for each message of a stream with more set to true, and then with the final response. It must
+// not retain stream messages.
 type Listener func(response any, err error, more bool)
 
-// StreamRequest opens a gRPC stream; the client sends the stream's messages as requests of their own. The member
-// answers only to end the stream: because it is a learner, or because the client requires a leader and there is none.
+// StreamRequest opens a gRPC stream; the client sends the stream's messages as separate requests. The member responds
+// only to end the stream, either because it is a learner or because the client requires a leader and there is none.
 type StreamRequest struct{}
 
-// WatchStateRequest asks how far some watches are, by the numbers that Direct.Start has returned.
+// WatchStateRequest queries the progress of watches, identified by the IDs that DirectConn.Start returned.
 type WatchStateRequest struct{ Watches []uint64 }
 
-// WatchStateResponse is the answer to a WatchStateRequest. It arrives after all events that were sent before it.
+// WatchStateResponse is the response to a WatchStateRequest. It arrives after all events that were sent before it.
 type WatchStateResponse struct {
 	Header   ResponseHeader
-	Progress bool // the member tells the client that the watches have reached the header's revision
+	Progress bool // the watches have all reached the header's revision
 }
 
-// NewDirect takes over a connection to a client port. It calls ready when the member begins to serve; no other method
-// may be called before that. It calls ended when the connection has ended.
+// NewDirectConn takes over a connection to a member's client port. It calls ready when the member starts serving; no
+// method may be called before that. It calls ended when the connection ends.
 func NewDirect(conn *hardware.Conn, ready func(), ended func(error)) *Direct {
 	d := &Direct{conn: conn, ready: ready, ended: ended, calls: map[uint64]Listener{}}
 	conn.OnClose(ended)
@@ -49,16 +49,17 @@ func NewDirect(conn *hardware.Conn, ready func(), ended func(error)) *Direct {
 	return d
 }
 
-// Since reports whether the member's version is 3.minor or later.
+// HasMinorVersion reports whether the member's etcd version is 3.minor or later.
 func (d *Direct) Since(minor int) bool { return atLeast(d.member.version, minor, 0) }
 
-// MaxMessageBytes is the size of the largest gRPC message that the member takes (config.MaxRequestBytesWithOverhead).
+// MaxMessageBytes returns the size of the largest gRPC message that the member accepts
+// (config.MaxRequestBytesWithOverhead).
 func (d *Direct) MaxMessageBytes() int { return d.member.maxRequestBytes + 512<<10 }
 
-// Draining reports whether the member is stopping, and has asked for no new calls on this connection.
+// Draining reports whether the member is shutting down and accepts no new calls on this connection.
 func (d *Direct) Draining() bool { return d.draining }
 
-// Start sends a request, and returns its number.
+// Start sends a request and returns its ID.
 func (d *Direct) Start(with Metadata, request any, listener Listener) uint64 {
 	if with != d.told {
 		d.told = with
@@ -70,7 +71,7 @@ func (d *Direct) Start(with Metadata, request any, listener Listener) uint64 {
 	return d.lastID
 }
 
-// Cancel gives a request up, unless it has been answered.
+// Cancel cancels a request unless it has already completed.
 func (d *Direct) Cancel(number uint64) {
 	if d.calls[number] != nil {
 		delete(d.calls, number)
@@ -78,7 +79,7 @@ func (d *Direct) Cancel(number uint64) {
 	}
 }
 
-// Do sends a request and waits for the answer. The request is given up if the process is unwound.
+// Do sends a request and waits for the response. The request is canceled if the process is unwound.
 func (d *Direct) Do(p *sim.Proc, with Metadata, request any) (any, error) {
 	answer := sim.NewFuture[any]()
 	defer d.Cancel(d.Start(with, request, func(response any, err error, _ bool) { answer.Resolve(response, err) }))

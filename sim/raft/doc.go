@@ -1,18 +1,20 @@
-// Package raft models etcd: members around the real raft library, write-ahead log, snapshots, multi-version store,
-// watches, leases, membership, and the client (clientv3). It knows keys and bytes and nothing of Kubernetes.
+// Package raft models etcd: members built on the real raft library, with a write-ahead log, snapshots, an MVCC store,
+// watches, leases and membership changes, as well as the client (clientv3). It deals only in keys and bytes and knows
+// nothing about Kubernetes.
 //
-// It leaves out TLS between members, users and roles, discovery, the v2 store, downgrades and corruption checks;
-// applying an entry takes no time, except while a member commits or defragments its database; a proxy, a gateway and
-// auto-compaction are not there.
+// It leaves out TLS between members, users and roles, discovery, the v2 store, downgrades, corruption checks, the
+// proxy, the gateway and auto-compaction. Applying an entry takes no time, except while a member is committing or
+// defragmenting its database.
 //
-// What always holds: a write is acknowledged only when raft has committed it and the member has applied it; what a
-// member has told anyone is on its disk first; members that have applied the same index have equal stores; no
-// process of one member reaches into another, all goes through hardware's connections; the same seed gives the same
+// The model guarantees the following. A write is acknowledged only after raft has committed it and the member has
+// applied it. A member persists its state before acknowledging it to others. Members that have applied the same index
+// have identical stores. Members communicate only over simulated connections. The same seed produces the same
 // elections.
 //
-// It is driven by callbacks: ticks, messages, finished syncs; only bootstrap is a process. Main is the program
-// etcd, Client what others use, Direct the connection of a real client, Server what observers see.
+// The package is driven by callbacks for ticks, messages and completed syncs; only bootstrap runs as a process. Main is
+// the etcd program, Client is used by simulated components, DirectConn connects a real client, and Server is the view
+// that observers see.
 //
-// Start reading at Server.handle, then apply.go and propose.go, then peer.go; on the client's side call.go and
+// Start reading at Server.handleReady, then apply.go and propose.go, then peer.go. For the client, read call.go and
 // balancer.go.
 package raft

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// until runs step by step to the first moment at which something holds.
+// stepUntil runs the simulation one event at a time until cond is true.
 func (g *group) until(what string, holds func() bool) {
 	g.t.Helper()
 	for limit := g.k.Now().Add(time.Minute); !holds(); {
@@ -20,7 +20,7 @@ func (g *group) until(what string, holds func() bool) {
 	}
 }
 
-// back starts the machine of a member that lost its power, and waits for the member.
+// powerOnMember powers a member's machine back on and waits for the member to start.
 func (g *group) back(i int) {
 	g.t.Helper()
 	g.machines[i].PowerOn()
@@ -29,8 +29,8 @@ func (g *group) back(i int) {
 	g.until("a member that starts", func() bool { return g.server(i) != nil && g.server(i).node != nil })
 }
 
-// askVote has a member asked for its vote by another one, as when a leader hands its lead over: it answers even while
-// it hears its leader.
+// requestVote sends the voter a vote request from the candidate. The request is marked as a leadership transfer, so the
+// voter responds even while it has a leader.
 func (g *group) askVote(voter, candidate int, term uint64) {
 	s := g.server(voter)
 	last, err := s.raftLog.Term(s.raftLog.last())
@@ -40,8 +40,8 @@ func (g *group) askVote(voter, candidate int, term uint64) {
 		LogTerm: &last, Context: []byte("CampaignTransfer")})
 }
 
-// A member that forgot its vote could give a second one in the same term, and the term could have two leaders. So the
-// vote is on its disk before the candidate hears of it.
+// A member that forgot its vote could vote twice in one term, allowing two leaders. The vote must therefore be on disk
+// before the candidate receives it.
 func TestAVoteSurvivesAPowerCutAtTheMomentWhenItArrives(t *testing.T) {
 	g := newGroup(t, 1, 3)
 	g.run(5 * time.Second)
@@ -61,7 +61,7 @@ func TestAVoteSurvivesAPowerCutAtTheMomentWhenItArrives(t *testing.T) {
 	require.Equal(t, []uint64{term, asks.id}, []uint64{state.GetTerm(), state.GetVote()})
 }
 
-// Records that a snapshot makes superfluous are dropped from the log; the term and the vote are not among them.
+// WAL records that a snapshot makes obsolete are dropped, but the term and vote must be kept.
 func TestTermAndVoteOutliveTheRecordsThatASnapshotReplaces(t *testing.T) {
 	g := newGroup(t, 1, 3, "--snapshot-count=20")
 	g.run(5 * time.Second)
@@ -83,10 +83,10 @@ func TestTermAndVoteOutliveTheRecordsThatASnapshotReplaces(t *testing.T) {
 	require.Equal(t, []uint64{was.GetTerm(), was.GetVote()}, []uint64{state.GetTerm(), state.GetVote()})
 }
 
-// A request is acknowledged while one of three members still waits for its disk, and all power is cut at this moment.
-// Whichever of the other two comes back, together with the slow one, has what was acknowledged.
+// A request is acknowledged while one of three members is still waiting for its disk, and then all machines lose power.
+// The slow member plus either of the other two must still have the acknowledged change.
 func TestWhatIsAcknowledgedSurvivesAPowerCutOfAllMembers(t *testing.T) {
-	for name, c := range map[string]struct { // any order: independent groups
+	for name, c := range map[string]struct { // any order: each test case has its own cluster
 		request any
 		there   func(*Server) bool
 	}{
@@ -125,8 +125,8 @@ func TestWhatIsAcknowledgedSurvivesAPowerCutOfAllMembers(t *testing.T) {
 	}
 }
 
-// A member was off when it was removed. It ends when it comes back, also when the others have begun anew from a
-// snapshot since.
+// A member that was down when it was removed exits when it restarts, even if the other members have since restarted
+// from a snapshot.
 func TestAMemberStaysRemovedAfterTheOthersWereRestarted(t *testing.T) {
 	g := newGroup(t, 1, 3, "--snapshot-count=20")
 	g.run(10 * time.Second)
@@ -151,8 +151,8 @@ func TestAMemberStaysRemovedAfterTheOthersWereRestarted(t *testing.T) {
 	require.Len(t, g.server(leader).cluster.members, 2)
 }
 
-// A leader says how far the log is committed, and a member that is asked for a linearizable read applies everything up
-// to there first. Here it hears of both while its disk is still busy with the entry itself.
+// For a linearizable read, a member must first apply everything up to the leader's commit index. Here the member learns
+// that index while its disk is still syncing the entry.
 func TestAReadWaitsForEveryWriteThatWasAcknowledgedBefore(t *testing.T) {
 	g := newGroup(t, 1, 3)
 	g.run(5 * time.Second)
@@ -170,8 +170,8 @@ func TestAReadWaitsForEveryWriteThatWasAcknowledgedBefore(t *testing.T) {
 	require.Equal(t, "new", value)
 }
 
-// A new leader does not know when leases were last renewed. It gives all of them their whole time again, and an
-// election time-out on top of it (server/lease/lessor.go Promote); then they end.
+// A new leader does not know when leases were last renewed. It resets each to its full TTL plus one election timeout
+// (server/lease/lessor.go Promote), after which they expire.
 func TestANewLeaderGivesLeasesTheirWholeTimeAgain(t *testing.T) {
 	g := newGroup(t, 1, 3)
 	g.run(5 * time.Second)
@@ -189,8 +189,8 @@ func TestANewLeaderGivesLeasesTheirWholeTimeAgain(t *testing.T) {
 	require.InDelta(t, 11.3, g.k.Now().Sub(elected).Seconds(), 0.4, "leases are looked at every 0.5 s")
 }
 
-// cp does not sync, so that a power cut soon after it leaves the names of the files and nothing in them. etcd refuses
-// to start on such a directory; as a new member it would begin an empty cluster.
+// cp does not sync, so a power loss soon afterward leaves empty files. etcd must refuse to start on such a directory
+// rather than bootstrap a new, empty cluster.
 func TestACopyThatAPowerCutHasEmptiedIsNoNewMember(t *testing.T) {
 	g := newGroup(t, 1, 1)
 	g.run(5 * time.Second)

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/internal/samples"
 )
 
-// What was measured of etcd 3.6 with three members on one machine: seconds from kill -9 of the leader to the first
-// write, and from its restart to the first write through it.
+// Measurements of etcd 3.6 with three members on one machine, in seconds: from kill -9 of the leader to the first
+// successful write, and from its restart to the first write through it.
 var (
 	measured = samples.Sample{
 		1.244, 1.494, 1.719, 0.913, 1.574, 1.318, 1.149, 1.276, 1.430, 1.550, 1.167, 1.075,
@@ -29,7 +29,7 @@ var (
 	}
 )
 
-// elections kills the leader again and again and returns the seconds that a new one took each time.
+// measureElections repeatedly kills the leader and returns how many seconds each election took.
 func elections(t testing.TB, seed uint64, kills int) (took []float64) {
 	g := newGroup(t, seed, 3)
 	g.run(5 * time.Second)
@@ -59,7 +59,7 @@ func TestElectionsTakeAsLongAsMeasured(t *testing.T) {
 	}
 }
 
-// A member that observers expect to stand for election at a time does so then.
+// A member campaigns at exactly the time that ElectionDeadline reports.
 func TestAMemberStandsWhenItsTimerSays(t *testing.T) {
 	g := newGroup(t, 1, 3)
 	g.run(10 * time.Second)
@@ -79,7 +79,7 @@ func TestAMemberStandsWhenItsTimerSays(t *testing.T) {
 	require.Greater(t, follower.Stands(), stands, "it tries again")
 }
 
-// prober writes every 10 ms through one of some members in turn, each time for 150 ms at most, until one has worked.
+// writeProber sends a write every 10 ms, rotating through the given members with a 150 ms timeout, until one succeeds.
 type prober struct {
 	*group
 	through []*Client
@@ -105,7 +105,8 @@ func (p *prober) firstWrite(members ...int) float64 {
 	}
 }
 
-// A client finds a restarted member at its connection's next attempt, the third since the loss: 2.6 s after it or so.
+// A client reconnects to a restarted member on its next dial, which is the third since the connection was lost, about
+// 2.6 s later.
 func TestLossAndReturnOfALeaderTakeAsLongAsMeasured(t *testing.T) {
 	p := &prober{group: newGroup(t, 1, 3)}
 	p.run(5 * time.Second)
@@ -118,7 +119,7 @@ func TestLossAndReturnOfALeaderTakeAsLongAsMeasured(t *testing.T) {
 		l := p.leader()
 		p.members[l].Signal(hardware.SIGKILL)
 		writes = append(writes, p.firstWrite((l+1)%3, (l+2)%3))
-		p.run(200 * time.Millisecond) // chosen: the recording does not say when the member was started again
+		p.run(200 * time.Millisecond) // an estimate; the recording does not show when the member was restarted
 		p.restart(l)
 		rejoins = append(rejoins, p.firstWrite(l))
 	}
@@ -127,7 +128,8 @@ func TestLossAndReturnOfALeaderTakeAsLongAsMeasured(t *testing.T) {
 	assert.Greater(t, samples.Same(rejoins, measuredRejoins), 0.05)
 }
 
-// Measured: SIGTERM of a leader costs 0.03 to 0.12 s, the loss of a follower 0.02 to 0.09 s.
+// Measured: writes are interrupted for 0.03 to 0.12 s by SIGTERM of the leader, and for 0.02 to 0.09 s by the loss of a
+// follower.
 func TestStoppedLeadersAndLostFollowersAreHardlyNoticed(t *testing.T) {
 	p := &prober{group: newGroup(t, 1, 3)}
 	p.run(5 * time.Second)
@@ -158,7 +160,7 @@ func TestElectionTimeoutsAreAFunctionOfSeedMemberTermAndState(t *testing.T) {
 	assert.Len(t, seen, 10)
 }
 
-// The election of a new leader is caused by what happened to the machine of the old one.
+// The trace attributes the election of a new leader to the fault on the old leader's machine.
 func TestElectionsNameWhatHasSilencedTheLeader(t *testing.T) {
 	g := newGroup(t, 50, 3)
 	g.run(5 * time.Second)
@@ -187,10 +189,10 @@ func TestElectionsNameWhatHasSilencedTheLeader(t *testing.T) {
 	assert.Contains(t, chain, "LostLeader")
 }
 
-// Cut off, a member without a pre-vote raises its term with each election that it loses: back again, it makes the
-// leader step down (v3.4). With one (from v3.5 on) nobody notices its return.
+// Without pre-vote (v3.4), an isolated member increments its term with every failed election and forces the leader to
+// step down when it returns. With pre-vote (v3.5 and later), its return causes no disruption.
 func TestAMemberThatReturnsDisturbsTheLeaderWhereThereIsNoPreVote(t *testing.T) {
-	for version, disturbs := range map[string]bool{"3.4.13": true, "3.5.0": false} { // any order: each by itself
+	for version, disturbs := range map[string]bool{"3.4.13": true, "3.5.0": false} { // any order: the test cases are independent
 		g := newGroup(t, 1, 3, "--ksim-version="+version)
 		g.run(5 * time.Second)
 		leader := g.leader()

@@ -12,13 +12,13 @@ import (
 	"ksim/sim"
 )
 
-// electionTimer makes raft repeatable. The library draws its randomized election timeouts from crypto/rand and
-// offers no way in; replacing crypto/rand.Reader would reach beyond this simulation. So after every call that may
-// have redrawn the timeout this private field is overwritten: with the election timeout plus a pure function of
-// (seed, member, term, raft state) below the election timeout, the distribution that the library draws from.
+// electionTimer makes raft elections deterministic. The library draws its randomized election timeout from crypto/rand
+// and offers no hook, and replacing crypto/rand.Reader would affect other simulations. So after every call that may
+// have redrawn the timeout, the library's private field is overwritten. The new value is the base timeout plus a pure
+// function of (seed, member, term, raft state), with the same distribution that the library uses.
 type electionTimer struct {
 	randomized *int
-	elapsed    *int // ticks since the last heartbeat, or of the leader's count of who answers
+	elapsed    *int // a follower's ticks since the last heartbeat, or a leader's since its last quorum check
 	term       *uint64
 	state      *etcdraft.StateType
 	base       int
@@ -31,10 +31,11 @@ type electionTimer struct {
 	last      int
 }
 
-// raftFields are the places of the fields of the library's private struct raft that are needed.
+// raftFields holds the offsets of the fields needed from the library's private raft struct.
 type raftFields struct{ raft, randomized, elapsed, term, state, election uintptr }
 
-// findRaftFields looks the fields up and panics, naming the field, when an upgrade of the library has moved one.
+// findRaftFields looks up the field offsets. It panics, naming the field, if a library upgrade has removed or changed
+// one.
 func findRaftFields() (f raftFields) {
 	node := reflect.TypeOf(etcdraft.RawNode{})
 	holder := find(node, "raft", reflect.Pointer)
@@ -57,7 +58,7 @@ func find(in reflect.Type, name string, kind reflect.Kind) reflect.StructField {
 	return field
 }
 
-// newElectionTimer takes over the election timeout of node.
+// newElectionTimer takes control of node's election timeout.
 func newElectionTimer(node *etcdraft.RawNode, kernel *sim.Kernel, member uint64) *electionTimer {
 	f := findRaftFields()
 	raft := *(*unsafe.Pointer)(unsafe.Add(unsafe.Pointer(node), f.raft))
@@ -75,7 +76,7 @@ func newElectionTimer(node *etcdraft.RawNode, kernel *sim.Kernel, member uint64)
 	return t
 }
 
-// fix overwrites the timeout if it may have been redrawn.
+// override overwrites the library's election timeout if it may have been redrawn.
 func (t *electionTimer) fix() {
 	seed := t.kernel.Chance()
 	if *t.randomized == t.last && *t.term == t.lastTerm && *t.state == t.lastState && seed == t.lastSeed {
@@ -86,13 +87,14 @@ func (t *electionTimer) fix() {
 	*t.randomized = t.last
 }
 
-// left is how many ticks there are until the member stands for election, if it hears no leader.
+// ticksLeft returns the number of ticks until the member campaigns, unless it hears from a leader first.
 func (t *electionTimer) left() int { return *t.randomized - *t.elapsed }
 
-// leaderTicked counts ticks of a leader whom everybody has answered.
+// skipLeaderTicks accounts for n skipped ticks of a leader whose followers all responded.
 func (t *electionTimer) leaderTicked(n int) { *t.elapsed = (*t.elapsed + n) % t.base }
 
-// followerTicked says whether a follower has ticked since the last heartbeat.
+// resetFollowerTicks sets a follower's elapsed ticks to 1 if it has ticked since the last heartbeat, and to 0
+// otherwise.
 func (t *electionTimer) followerTicked(ticked bool) {
 	*t.elapsed = 0
 	if ticked {
@@ -100,7 +102,7 @@ func (t *electionTimer) followerTicked(ticked bool) {
 	}
 }
 
-// draw is the pure function: a number in [0, n).
+// electionJitter returns a pseudo-random number in [0, n) that depends only on its arguments.
 func draw(salt, term, state uint64, n int) int {
 	var key [24]byte
 	for i := range 8 {
@@ -109,5 +111,5 @@ func draw(salt, term, state uint64, n int) int {
 	return int(xxhash.Sum64(key[:]) % uint64(n))
 }
 
-// ticks converts a duration to raft ticks.
+// ticks converts a duration to a number of raft ticks.
 func ticks(d, tick time.Duration) int { return int(d / tick) }

@@ -1,6 +1,6 @@
 package raft
 
-// Code is a gRPC status code, by its name.
+// Code is the name of a gRPC status code.
 type Code string
 
 // The codes that etcd uses.
@@ -19,11 +19,12 @@ const (
 	DataLoss           Code = "DataLoss"
 )
 
-// Error is what a request failed with: a gRPC status. Errors of etcd itself are the values below (compare with ==).
+// Error is the gRPC status of a failed request. etcd's own errors are package-level values that can be compared with
+// ==.
 type Error struct {
 	Code Code
 	Text string
-	etcd bool // clientv3 prints errors of etcd without the gRPC prefix (api/v3rpc/rpctypes, EtcdError)
+	etcd bool // clientv3 prints etcd's own errors without the gRPC prefix (api/v3rpc/rpctypes, EtcdError)
 }
 
 // Error returns the text that clientv3's caller sees.
@@ -34,7 +35,7 @@ func (e *Error) Error() string {
 	return "rpc error: code = " + string(e.Code) + " desc = " + e.Text
 }
 
-// CodeOf returns the gRPC code of an error: Unknown for what is no *Error, "" for nil.
+// CodeOf returns the gRPC code of err. It returns Unknown if err is not an *Error, and "" if it is nil.
 func CodeOf(err error) Code {
 	if err == nil {
 		return ""
@@ -47,7 +48,7 @@ func CodeOf(err error) Code {
 
 func etcdError(code Code, text string) *Error { return &Error{code, "etcdserver: " + text, true} }
 
-// Errors of etcd with its texts and codes (api/v3rpc/rpctypes/error.go, v3.6).
+// etcd's errors, with their upstream texts and codes (api/v3rpc/rpctypes/error.go, v3.6).
 var (
 	ErrEmptyKey         = etcdError(InvalidArgument, "key is not provided")
 	ErrKeyNotFound      = etcdError(InvalidArgument, "key not found")
@@ -89,15 +90,15 @@ var (
 	ErrBadLeaderTransferee    = etcdError(FailedPrecondition, "bad leader transferee")
 )
 
-// Errors that are not etcd's own.
+// Errors that come from gRPC rather than etcd.
 var (
-	// ErrDeadline is what a request returns that was not answered within its time.
+	// ErrDeadline is returned for a request whose deadline expired before it was answered.
 	ErrDeadline = &Error{DeadlineExceeded, "context deadline exceeded", false}
-	// ErrCanceled is what ends a watch or request that was given up.
+	// ErrCanceled is returned for a watch or request that was canceled.
 	ErrCanceled = &Error{Canceled, "context canceled", false}
 )
 
-// Status returns an error as gRPC words it, with its code: what clients log.
+// FormatStatus formats an error as gRPC does, including its code. This is the form that clients log.
 func Status(err error) string {
 	if e, ok := err.(*Error); ok {
 		return "rpc error: code = " + string(e.Code) + " desc = " + e.Text

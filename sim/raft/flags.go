@@ -12,8 +12,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Config is what etcd's flags say. Names and defaults are etcd's (server/embed/config.go, v3.6; those of v3.5
-// differ where it is said).
+// Config holds the values of etcd's flags. Names and defaults follow etcd (server/embed/config.go, v3.6); differences
+// in other versions are noted.
 type Config struct {
 	Name                string
 	DataDir             string
@@ -27,57 +27,57 @@ type Config struct {
 	InitialClusterToken string
 	NewCluster          bool
 	ForceNewCluster     bool
-	Heartbeat           time.Duration // --heartbeat-interval, 100 ms
-	Election            time.Duration // --election-timeout, 1000 ms
+	Heartbeat           time.Duration // --heartbeat-interval, default 100 ms
+	Election            time.Duration // --election-timeout, default 1000 ms
 	InitialTickAdvance  bool
-	PreVote             bool // on from v3.5 (etcd-io/etcd#12770)
+	PreVote             bool // enabled by default since v3.5 (etcd-io/etcd#12770)
 	SnapshotCount       uint64
-	CatchUpEntries      uint64 // --snapshot-catchup-entries, 5000
+	CatchUpEntries      uint64 // --snapshot-catchup-entries, default 5000
 	QuotaBytes          int64
 	MaxRequestBytes     int
 	MaxTxnOps           int
 	MaxLearners         int
 	StrictReconfig      bool
-	WatchProgress       time.Duration // --watch-progress-notify-interval, 10 min
+	WatchProgress       time.Duration // --watch-progress-notify-interval, default 10 min
 	CompactionMode      string
 	CompactionRetention string
 	UnsafeNoFsync       bool
 	CertFile            string
 	TrustedCAFile       string
 	ClientCertAuth      bool
-	Version             string // --ksim-version: which release the program is; not a flag of etcd
+	Version             string // --ksim-version: the etcd version to simulate; not a real etcd flag
 	unmodelled          []string
 }
 
 const (
-	defaultQuota      = 2 << 30 // 2 GiB: storage/quota.go, v3.6
+	defaultQuota      = 2 << 30 // 2 GiB, as in storage/quota.go, v3.6
 	readIndexRetry    = 500 * time.Millisecond
-	maxApplyGap       = 5000            // maxGapBetweenApplyAndCommitIndex, etcdserver/v3_server.go
-	healthInterval    = 5 * time.Second // HealthInterval: since when a member must be connected for a reconfiguration
-	connReadTimeout   = 5 * time.Second // rafthttp.ConnReadTimeout
+	maxApplyGap       = 5000            // etcd's maxGapBetweenApplyAndCommitIndex (etcdserver/v3_server.go)
+	healthInterval    = 5 * time.Second // etcd's HealthInterval: how long peers must have been connected to allow a reconfiguration
+	connReadTimeout   = 5 * time.Second // etcd's rafthttp.ConnReadTimeout
 	dialRetry         = 100 * time.Millisecond
-	dialBase          = time.Second            // of the dial time-out between members; the election time-out is added
-	snapshotBandwidth = 100 << 20              // bytes a second. chosen: a gigabit network
-	leaseExpireEvery  = 500 * time.Millisecond // lessor.runLoop
-	maxNoLeaderCount  = 3                      // v3rpc.maxNoLeaderCnt
-	maxInflightMsgs   = 512                    // etcdserver/raft.go
-	maxSizePerMessage = 1 << 20                // 1 MiB: etcdserver/bootstrap.go
-	slowSync          = time.Second            // wal.warnSyncDuration
-	slowApply         = 100 * time.Millisecond // --warning-apply-duration
-	slowRequest       = 300 * time.Millisecond // --warning-unary-request-duration
-	probeEvery        = 5 * time.Second        // rafthttp.statusErrorInterval
-	driftEvery        = 30 * time.Second       // rafthttp.statusMonitoringInterval
-	minLeaseTTL       = 2                      // seconds: 3/2 election time-outs, rounded up
+	dialBase          = time.Second            // the peer dial timeout is this plus the election timeout
+	snapshotBandwidth = 100 << 20              // bytes per second; an estimate for a gigabit network, not measured
+	leaseExpireEvery  = 500 * time.Millisecond // the interval of etcd's lessor.runLoop
+	maxNoLeaderCount  = 3                      // etcd's v3rpc.maxNoLeaderCnt
+	maxInflightMsgs   = 512                    // as in etcdserver/raft.go
+	maxSizePerMessage = 1 << 20                // 1 MiB, as in etcdserver/bootstrap.go
+	slowSync          = time.Second            // etcd's wal.warnSyncDuration
+	slowApply         = 100 * time.Millisecond // the default of --warning-apply-duration
+	slowRequest       = 300 * time.Millisecond // the default of --warning-unary-request-duration
+	probeEvery        = 5 * time.Second        // etcd's rafthttp.statusErrorInterval
+	driftEvery        = 30 * time.Second       // etcd's rafthttp.statusMonitoringInterval
+	minLeaseTTL       = 2                      // in seconds: 1.5 election timeouts, rounded up
 	maxLeaseTTL       = 9000000000
 )
 
-// requestTimeout is how long a proposal or linearizable read may take: 5 s for the queue, and two elections
+// requestTimeout returns the timeout for a proposal or linearizable read: 5 s for queuing plus two election timeouts
 // (config.ServerConfig.ReqTimeout, v3.6).
 func (c *Config) requestTimeout() time.Duration { return 5*time.Second + 2*c.Election }
 
 func (c *Config) electionTicks() int { return ticks(c.Election, c.Heartbeat) }
 
-// firstSegment is the name of a log's first file (storage/wal walName).
+// firstSegment is the name of the first WAL segment file (storage/wal walName).
 const firstSegment = "0000000000000000-0000000000000000.wal"
 
 func (c *Config) walPath() string {
@@ -87,7 +87,8 @@ func (c *Config) walPath() string {
 	return c.DataDir + "/member/wal/" + firstSegment
 }
 
-// contained takes the files that the flags name from where they lie on the machine. Errors: a certificate is missing.
+// resolveHostPaths translates the paths in the flags from container paths to host paths. It returns an error if a
+// certificate file is missing.
 func (c *Config) contained(p *hardware.Process) error {
 	for _, path := range [...]string{c.CertFile, c.TrustedCAFile} {
 		if path == "" {
@@ -105,17 +106,17 @@ func (c *Config) contained(p *hardware.Process) error {
 
 func (c *Config) dbPath() string { return DatabasePath(c.DataDir) }
 
-// DatabasePath returns where a member with that data directory keeps its database.
+// DatabasePath returns the path of the database file in a member's data directory.
 func DatabasePath(dataDir string) string { return strings.TrimSuffix(dataDir, "/") + "/member/snap/db" }
 
-// rawFlags are flags whose values are not used as they are.
+// rawFlags holds flag values that need further parsing before they are stored in Config.
 type rawFlags struct {
 	peer, client, metrics, advertisePeer, advertiseClient, state string
 	heartbeat, election                                          uint
 	quota                                                        int64
 }
 
-// define declares etcd's flags.
+// addFlags registers etcd's flags with fs.
 func (c *Config) define(fs *pflag.FlagSet, raw *rawFlags) {
 	const localPeer, localClient = "http://localhost:2380", "http://localhost:2379"
 	fs.StringVar(&c.Name, "name", "default", "")
@@ -134,7 +135,7 @@ func (c *Config) define(fs *pflag.FlagSet, raw *rawFlags) {
 	fs.UintVar(&raw.election, "election-timeout", 1000, "")
 	fs.BoolVar(&c.InitialTickAdvance, "initial-election-tick-advance", true, "")
 	fs.BoolVar(&c.PreVote, "pre-vote", true, "")
-	fs.Uint64Var(&c.SnapshotCount, "snapshot-count", 10000, "") // but see parseConfig
+	fs.Uint64Var(&c.SnapshotCount, "snapshot-count", 10000, "") // parseConfig overrides this default for v3.2 to v3.5
 	fs.Uint64Var(&c.CatchUpEntries, "snapshot-catchup-entries", 5000, "")
 	fs.Uint64Var(&c.CatchUpEntries, "experimental-snapshot-catchup-entries", 5000, "")
 	fs.Int64Var(&raw.quota, "quota-backend-bytes", 0, "")
@@ -154,12 +155,12 @@ func (c *Config) define(fs *pflag.FlagSet, raw *rawFlags) {
 	fs.StringVar(&c.Version, "ksim-version", "3.6.6", "")
 }
 
-// parseConfig reads the flags. Errors are those that etcd's command line gives.
+// parseConfig parses etcd's flags. Errors match those of the real etcd.
 func parseConfig(argv []string) (*Config, error) {
 	c, raw := &Config{}, &rawFlags{}
 	fs := pflag.NewFlagSet("etcd", pflag.ContinueOnError)
 	c.define(fs, raw)
-	for _, arg := range argv { // pflag learns only those of the accepted flags that are given
+	for _, arg := range argv { // register only those accepted flags that are actually used
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		if slices.Contains(acceptedFlags, name) && fs.Lookup(name) == nil {
 			fs.String(name, "", "")
@@ -185,7 +186,7 @@ func parseConfig(argv []string) (*Config, error) {
 	if minor < 5 && !fs.Changed("pre-vote") {
 		c.PreVote = false
 	}
-	if minor >= 2 && minor <= 5 && !fs.Changed("snapshot-count") { // etcd-io/etcd issues 9469 and 15408
+	if minor >= 2 && minor <= 5 && !fs.Changed("snapshot-count") { // the default was higher in these releases (etcd-io/etcd issues 9469 and 15408)
 		c.SnapshotCount = 100_000
 	}
 	if c.QuotaBytes = raw.quota; raw.quota == 0 {
@@ -213,7 +214,7 @@ func parseConfig(argv []string) (*Config, error) {
 
 var errUnsetAdvertise = fmt.Errorf("--advertise-client-urls is required when --listen-client-urls is set explicitly")
 
-// flagError words an error as the flag package does that etcd uses.
+// flagError rewrites a pflag error in the style of the standard flag package, which etcd uses.
 func flagError(err error) error {
 	if name, found := strings.CutPrefix(err.Error(), "unknown flag: --"); found {
 		return fmt.Errorf("flag provided but not defined: -%s", name)
@@ -237,19 +238,19 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// minor is N of v3.N.
+// minor returns the minor etcd version: N for v3.N.
 func (c *Config) minor() int {
 	n, _ := strconv.Atoi(strings.Split(c.Version+".0", ".")[1])
 	return n
 }
 
-// who are the fields of lines about a member's end.
+// shutdownLogFields returns the fields that identify the member in its shutdown log lines.
 func (c *Config) who() []any {
 	return []any{"name", c.Name, "data-dir", c.DataDir, "advertise-peer-urls", c.AdvertisePeerURLs,
 		"advertise-client-urls", c.AdvertiseClientURLs}
 }
 
-// describe are the fields of the line with which a member starts, as far as they change something here.
+// startupLogFields returns the fields of the member's startup log line, limited to the settings that ksim models.
 func (c *Config) describe() []any {
 	state := "existing"
 	if c.NewCluster {
@@ -265,8 +266,8 @@ func (c *Config) describe() []any {
 		"pre-vote", c.PreVote}
 }
 
-// CheckFlags parses etcd's arguments as Main does, and returns the flags among them that are accepted without
-// effect. Errors are those that etcd's command line gives.
+// CheckFlags parses etcd's arguments as Main does, and returns the given flags that are accepted but have no effect.
+// Errors match those of the real etcd.
 func CheckFlags(argv []string) (notModelled []string, err error) {
 	c, err := parseConfig(argv)
 	if err != nil {
@@ -275,16 +276,16 @@ func CheckFlags(argv []string) (notModelled []string, err error) {
 	return c.unmodelled, nil
 }
 
-// FlagSet returns the flags of etcd that ksim models, with their defaults, and the names of the real flags that it
-// accepts without effect.
+// FlagSet returns the etcd flags that ksim models, with their defaults, and the names of the real flags that it accepts
+// but ignores.
 func FlagSet() (modelled *pflag.FlagSet, accepted []string) {
 	modelled = pflag.NewFlagSet("etcd", pflag.ContinueOnError)
 	new(Config).define(modelled, new(rawFlags))
 	return modelled, slices.Clone(acceptedFlags)
 }
 
-// acceptedFlags are real flags of etcd 3.1 to 3.6 that change nothing here: transport security between members,
-// logging, profiling, proxies and discovery.
+// acceptedFlags lists real flags of etcd 3.1 to 3.6 that have no effect in ksim, such as those for peer TLS, logging,
+// profiling, proxies and discovery.
 var acceptedFlags = strings.Fields(`
 auth-token auth-token-ttl auto-tls backend-batch-interval backend-batch-limit backend-bbolt-freelist-type
 bcrypt-cost bootstrap-defrag-threshold-megabytes ca-file cipher-suites client-cert-allowed-hostname

@@ -13,7 +13,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// group is etcd members on machines of their own, and a machine for clients.
+// testCluster is a set of etcd members, each on its own machine, and one machine for clients.
 type group struct {
 	t        testing.TB
 	k        *sim.Kernel
@@ -21,7 +21,7 @@ type group struct {
 	machines []*hardware.Machine
 	members  []*hardware.Process
 	operator *hardware.Process
-	extra    []string // flags
+	extra    []string // additional etcd flags for every member
 	clients  []*Client
 }
 
@@ -106,7 +106,7 @@ func (g *group) client(names ...string) *Client {
 	return c
 }
 
-// ask sends one request and runs until it is answered.
+// do sends one request and runs the simulation until it completes.
 func (g *group) ask(c *Client, request any, within time.Duration) (any, error) {
 	g.t.Helper()
 	done := false

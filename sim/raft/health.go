@@ -13,7 +13,8 @@ import (
 // Models etcd's HTTP health endpoints (server/etcdserver/api/etcdhttp/health.go, v3.6): /health, /livez, /readyz,
 // /version.
 
-// serveHTTP answers on a --listen-metrics-urls port: requests are hardware.HTTPGet, answers *HealthResponse.
+// serveHTTP serves a --listen-metrics-urls port. Requests are hardware.HTTPGet values and responses are
+// *HealthResponse.
 func (s *Server) serveHTTP(call *hardware.Call) {
 	r, ok := call.Request.(hardware.HTTPGet)
 	if !ok {
@@ -50,7 +51,8 @@ func (s *Server) health(path string, done func(*HealthResponse)) {
 	}
 }
 
-// checksAt returns the checks of /livez or /readyz, or the one that a path beneath them names; nil: there is none.
+// checksAt returns the checks for /livez or /readyz, or the single check named by a subpath. It returns nil for any
+// other path.
 func (s *Server) checksAt(path string) (checks []healthCheck) {
 	endpoint, name, one := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	switch {
@@ -68,15 +70,15 @@ func (s *Server) checksAt(path string) (checks []healthCheck) {
 	return nil
 }
 
-// hasLivez reports whether an etcd version has /livez and /readyz: from 3.4.29 and 3.5.11 on.
+// hasLivez reports whether an etcd version has /livez and /readyz, which were added in 3.4.29 and 3.5.11.
 func hasLivez(version string) bool { return since(version, 29, 11) }
 
-// since reports whether a version of etcd has a change that came with 3.4.patch4 and 3.5.patch5.
+// hasBackport reports whether an etcd version includes a change that was released in 3.4.patch4 and 3.5.patch5.
 func since(version string, patch4, patch5 int) bool {
 	return atLeast(version, 4, patch4) && (atLeast(version, 5, patch5) || !atLeast(version, 5, 0))
 }
 
-// atLeast reports whether a version of etcd is 3.minor.patch or later.
+// versionAtLeast reports whether an etcd version is 3.minor.patch or later.
 func atLeast(version string, minor, patch int) bool {
 	var major, n, p int
 	if found, _ := fmt.Sscanf(version, "%d.%d.%d", &major, &n, &p); found != 3 {
@@ -85,7 +87,8 @@ func atLeast(version string, minor, patch int) bool {
 	return n > minor || n == minor && p >= patch
 }
 
-// oldHealth is /health: alarms, a leader (unless serializable), and a read.
+// legacyHealth serves /health. It checks for alarms, checks for a leader unless the request is serializable, and
+// performs a read.
 func (s *Server) oldHealth(query url.Values, done func(*HealthResponse)) {
 	for _, a := range s.alarms {
 		if !slices.Contains(query["exclude"], a.Alarm.String()) {
@@ -109,7 +112,7 @@ func unhealthy(reason string) *HealthResponse {
 	return &HealthResponse{503, fmt.Sprintf(`{"health":"false","reason":%q}`, reason) + "\n"}
 }
 
-// healthCheck is one of the things that an endpoint looks at. run calls r.result once, now or later.
+// healthCheck is one named check of a health endpoint. run must call r.recordResult exactly once, possibly later.
 type healthCheck struct {
 	name string
 	run  func(r *healthRun)
@@ -140,19 +143,19 @@ func (s *Server) learnerError() error {
 	return nil
 }
 
-// healthRun is an answer in the making: its checks run one after the other.
+// healthEvaluation is a health request in progress. Its checks run in sequence.
 type healthRun struct {
 	server  *Server
-	path    string // "": /health, which has words of its own
+	path    string // the request path; "" for /health, which has its own response format
 	query   url.Values
 	checks  []healthCheck
-	results [4]error  // as many as readyz has
-	at      int       // the check that runs
-	reading sim.Timer // the read's time-out
+	results [4]error  // one result per check; /readyz has the most checks
+	at      int       // index of the check that is running
+	reading sim.Timer // timeout for the linearizable read
 	done    func(*HealthResponse)
 }
 
-// next runs the checks from r.at on, and answers after the last.
+// next runs the remaining checks and sends the response after the last one.
 func (r *healthRun) next() {
 	for r.at < len(r.checks) && slices.Contains(r.query["exclude"], r.checks[r.at].name) {
 		r.at++
@@ -176,10 +179,10 @@ func (r *healthRun) read() {
 	r.server.reads.linearizable(r)
 }
 
-// Run is the time-out of the read.
+// Run handles the timeout of the linearizable read.
 func (r *healthRun) Run() { r.result(sim.ErrTimeout) }
 
-// caughtUp is the answer to the read; it may come after the time-out.
+// onReadReady handles the result of the linearizable read, which may arrive after the timeout.
 func (r *healthRun) caughtUp(err error) {
 	if r.reading.Pending() {
 		r.reading.Stop()
@@ -187,7 +190,7 @@ func (r *healthRun) caughtUp(err error) {
 	}
 }
 
-// answer words the results.
+// response formats the check results as an HTTP response.
 func (r *healthRun) answer() *HealthResponse {
 	failed := slices.ContainsFunc(r.results[:], func(err error) bool { return err != nil })
 	if r.path == "" {

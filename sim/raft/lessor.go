@@ -8,10 +8,10 @@ import (
 	"ksim/sim"
 )
 
-// lessor decides when leases expire. Only the leader does: others keep leases without an end.
+// lessor tracks lease expiry. Only the leader expires leases; on other members they have no deadline.
 //
-// Models etcd's lessor (server/lease/lessor.go, v3.6). Leaves out: checkpoints (off by default), so that a new
-// leader gives every lease its full time again.
+// Models etcd's lessor (server/lease/lessor.go, v3.6). Leaves out: checkpoints (disabled by default), so a new leader
+// resets every lease to its full TTL.
 type lessor struct {
 	server  *Server
 	primary bool
@@ -19,8 +19,8 @@ type lessor struct {
 	timer   sim.Timer
 }
 
-// promote makes the member the one that expires leases. All get their time again, and what an election may have
-// taken.
+// promote makes this member responsible for expiring leases. Every lease is reset to its full TTL plus extend, which
+// allows for the election.
 func (l *lessor) promote(extend time.Duration) {
 	l.primary = true
 	for _, lease := range l.server.store.Leases() {
@@ -39,11 +39,11 @@ func (l *lessor) demote() {
 	l.timer.Stop()
 }
 
-// schedule has Run called when the loop, which turns every 500 ms, would find the next lease expired.
+// schedule sets the timer for the first tick of etcd's 500 ms expiry loop that would find an expired lease.
 func (l *lessor) schedule() {
 	l.timer.Stop()
 	first := sim.Time(-1)
-	for _, at := range l.expiry { // any order: the least of them
+	for _, at := range l.expiry { // any order: the loop only finds the minimum
 		if first < 0 || at < first {
 			first = at
 		}
@@ -59,21 +59,21 @@ func (l *lessor) schedule() {
 	l.timer = l.server.scope.AtRun(at, "lease expiry", l)
 }
 
-// Run revokes what has expired.
+// Run proposes revoking the leases that have expired.
 func (l *lessor) Run() {
 	now := l.server.kernel.Now()
 	var expired []int64
-	for id, at := range l.expiry { // any order: sorted below
+	for id, at := range l.expiry { // any order: the result is sorted afterward
 		if at <= now && l.server.store.Lease(id) != nil {
 			expired = append(expired, id)
 		}
 	}
 	slices.Sort(expired)
 	for _, id := range expired {
-		if _, known := l.expiry[id]; !known { // the member has stopped leading meanwhile
+		if _, known := l.expiry[id]; !known { // the member has lost leadership in the meantime
 			continue
 		}
-		l.expiry[id] = now.Add(3 * time.Second) // lessor.expiredLeaseRetryInterval: if revoking fails
+		l.expiry[id] = now.Add(3 * time.Second) // retry if revoking fails, as with lessor.expiredLeaseRetryInterval
 		l.server.propose(&LeaseRevokeRequest{ID: id}, answerFunc(func(_ any, err error) {
 			if err != nil {
 				l.server.log.warn("etcdserver/server.go:900", "failed to revoke lease", "lease-id", fmt.Sprintf("%016x", id),
@@ -117,7 +117,7 @@ func (l *lessor) applyRevoke(r *LeaseRevokeRequest) outcome {
 	return outcome{&LeaseRevokeResponse{s.header()}, nil}
 }
 
-// renew gives a lease its time again; only the leader is asked.
+// renew resets a lease to its full TTL. It is called only on the leader.
 func (l *lessor) renew(id int64) (any, error) {
 	lease := l.server.store.Lease(id)
 	if lease == nil {
@@ -128,7 +128,7 @@ func (l *lessor) renew(id int64) (any, error) {
 	return &LeaseKeepAliveResponse{Header: l.server.header(), ID: id, TTL: lease.TTL}, nil
 }
 
-// timeToLive says how long a lease has left; only the leader is asked.
+// timeToLive returns a lease's remaining TTL. It is called only on the leader.
 func (l *lessor) timeToLive(r *LeaseTimeToLiveRequest) (any, error) {
 	s := l.server
 	lease := s.store.Lease(r.ID)
@@ -146,7 +146,8 @@ func (l *lessor) timeToLive(r *LeaseTimeToLiveRequest) (any, error) {
 	return response, nil
 }
 
-// ask answers a request that only the leader can, or sends it there: again and again until the request time-out.
+// serveOrForward serves a lease request if this member is the leader, and otherwise forwards it to the leader. It
+// retries until the request timeout.
 func (l *lessor) ask(request any, done func(any, error)) {
 	s := l.server
 	answered := false

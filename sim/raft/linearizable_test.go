@@ -8,20 +8,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// operation is what a client asked: a write of a unique value, or a read.
+// operation is a client request: either a write of a unique value or a read.
 type operation struct {
 	key   string
 	write bool
 	value string
 }
 
-// history is what clients asked and were answered. A write that nobody answered returns at unanswered: it may have
-// happened, may still happen, or never.
+// opHistory records client operations and their results. A write without a response has the return time neverReturned,
+// since it may take effect at any time or not at all.
 type history []porcupine.Operation
 
 const unanswered = math.MaxInt64
 
-// register is a key as porcupine checks it: reads return the last write.
+// registerModel is the porcupine model of a key: a read returns the most recent write.
 var register = porcupine.Model{
 	Partition: func(history []porcupine.Operation) (parts [][]porcupine.Operation) {
 		byKey := map[string]int{}
@@ -47,15 +47,15 @@ var register = porcupine.Model{
 	},
 }
 
-// linearizable reports whether there is an order of the operations, each between its call and its return, in which
-// every read has the value of the last write. The search is complete, without a time limit.
+// linearizable reports whether the operations can be ordered, each between its call and return, so that every read sees
+// the most recent write. The search is exhaustive and has no time limit.
 func (h history) linearizable() bool { return porcupine.CheckOperations(register, h.decided()) }
 
-// decided gives an end to the writes that nobody answered; open ones would make the search take exponential time.
-// Values are unique, so a write that was read happened before the first of these reads returned. One that was never
-// read makes no difference to any answer and is left out.
+// resolveOpenWrites assigns return times to the writes that got no response, which would otherwise make the search
+// exponential. Values are unique, so a write that was read took effect before the first such read returned. A write
+// that was never read affects no result and is dropped.
 func (h history) decided() (list history) {
-	seen := map[string]int64{} // when the first read of a value returned
+	seen := map[string]int64{} // for each value, when the first read of it returned
 	for _, op := range h {
 		if in := op.Input.(operation); !in.write {
 			if at, ok := seen[op.Output.(string)]; !ok || op.Return < at {
@@ -85,7 +85,7 @@ func TestTheCheckerRejectsWhatIsNotLinearizable(t *testing.T) {
 	}
 	other := write("c", 15, 16)
 	other.Input = operation{key: "another", write: true, value: "c"}
-	for name, c := range map[string]struct { // any order: independent
+	for name, c := range map[string]struct { // any order: the test cases are independent
 		linearizable bool
 		history      history
 	}{

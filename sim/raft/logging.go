@@ -12,15 +12,15 @@ import (
 	"ksim/sim/raft/logline"
 )
 
-// memberLog takes what a member logs. Lines are rare: nothing is logged for a heartbeat or a write.
+// memberLog is a member's logger. It is used rarely: heartbeats and writes log nothing.
 type memberLog struct {
 	process *hardware.Process
-	minor   int                 // the release: 6 for v3.6
-	journal bool                // systemd has started the member
-	sink    func(*logline.Line) // instead of the process's log
+	minor   int                 // the minor etcd version, such as 6 for v3.6
+	journal bool                // the member was started by systemd
+	sink    func(*logline.Line) // if set, receives the lines instead of the process's log
 }
 
-// add logs a line; fields are names and values in turn, and must not change.
+// add logs a line. fields holds alternating names and values, and must not be modified afterward.
 func (l *memberLog) add(level, caller, message string, fields ...any) {
 	line := &logline.Line{At: l.process.Machine().Clock().Now(), Minor: l.minor, Journal: l.journal, Level: level,
 		Caller: caller, Message: message, Fields: fields}
@@ -39,14 +39,15 @@ func (l *memberLog) warn(caller, message string, fields ...any) {
 	l.add("warn", caller, message, fields...)
 }
 
-// raftPanic is what the raft library's panics are raised as, so that they end the member and not the simulation.
+// raftPanic wraps the raft library's panics, so that they terminate the member rather than the simulation.
 type raftPanic struct{ text string }
 
-// raftLogger hands the library's messages to the member's log. Its debug messages are not even formatted.
+// raftLogger forwards the raft library's messages to the member's log. Debug messages are dropped without being
+// formatted.
 type raftLogger struct{ log *memberLog }
 
-// raftLines are the lines of raft.go (go.etcd.io/raft v3.6.0) that log what has these words, in the order in which they
-// are looked for.
+// raftCallerLines maps message substrings to the line in raft.go (go.etcd.io/raft v3.6.0) that logs them. The first
+// match wins.
 var raftLines = [...]struct{ words, line string }{
 	{"newRaft", "493"}, {"became follower", "897"}, {"became candidate", "912"}, {"became pre-candidate", "930"},
 	{"became leader", "970"}, {"is starting a new election", "988"}, {"request to %x", "1064"},
@@ -84,12 +85,12 @@ func (r raftLogger) Panicf(format string, args ...any) {
 	panic(raftPanic{fmt.Sprintf(format, args...)})
 }
 
-// attributes is how the member's log writes what it publishes of itself.
+// formatAttributes formats the member's published attributes as etcd logs them.
 func (s *Server) attributes() string {
 	return fmt.Sprintf("{Name:%s ClientURLs:%v}", s.config.Name, s.config.AdvertiseClientURLs)
 }
 
-// logLeader is what raft.Node logs of a new leader, or of having none (raft node.go, v3.6).
+// logLeader logs a leader change or the loss of the leader, as raft.Node does (raft node.go, v3.6).
 func (s *Server) logLeader(was uint64) {
 	term := s.node.BasicStatus().Term
 	switch {
@@ -104,13 +105,13 @@ func (s *Server) logLeader(was uint64) {
 	}
 }
 
-// emit adds to the trace.
+// emit emits a trace event about this member.
 func (s *Server) emit(level sim.Level, reason, message string) sim.EventID {
 	return s.scope.Emit(sim.Event{Level: level, Reason: reason, Object: "etcdmember/" + s.config.Name, Message: message})
 }
 
-// logLateHeartbeat is what a leader logs that has not sent heartbeats for more than two intervals (etcdserver/raft.go
-// processMessages).
+// logLateHeartbeat logs etcd's warning for a leader that has sent no heartbeat for more than two intervals
+// (etcdserver/raft.go processMessages).
 func (s *Server) logLateHeartbeat(after time.Duration) {
 	for _, x := range s.peers.order {
 		s.log.warn("etcdserver/raft.go:387", "leader failed to send out heartbeat on time; took too long, leader is "+
@@ -119,12 +120,12 @@ func (s *Server) logLateHeartbeat(after time.Duration) {
 	}
 }
 
-// roundTrippers are the connections that have a prober each, one for snapshots and one for all other messages.
+// roundTrippers names the two transports that each have a prober: one for snapshots and one for all other messages.
 var roundTrippers = [...]string{"ROUND_TRIPPER_SNAPSHOT", "ROUND_TRIPPER_RAFT_MESSAGE"}
 
-// clockDrift returns by how much this member's clock is ahead of a peer's; for a peer that is ahead itself it is
-// negative. Each answer to rafthttp's prober says the peer's time (github.com/xiang90/probing, status.go); the probes
-// themselves are not sent, the streams show whether they would arrive.
+// clockDrift returns how far this member's clock is ahead of a peer's; it is negative if the peer is ahead. In etcd,
+// each response to rafthttp's prober carries the peer's time (github.com/xiang90/probing, status.go). ksim sends no
+// probes and uses the stream state to decide whether they would arrive.
 func (p *peers) clockDrift(x *peer) time.Duration {
 	if x.since < 0 || len(x.urls) == 0 {
 		return 0
@@ -137,7 +138,7 @@ func (p *peers) clockDrift(x *peer) time.Duration {
 	return 0
 }
 
-// logProbe is what the prober of a peer has to complain about at a time.
+// logProbe logs any warnings that the peer's prober would log at the given time.
 func (s *Server) logProbe(x *peer, now sim.Time) {
 	if x.since < 0 && now.Sub(x.probed) >= probeEvery {
 		x.probed = now
@@ -149,7 +150,7 @@ func (s *Server) logProbe(x *peer, now sim.Time) {
 	}
 }
 
-// logDrift is what the prober logs of a member whose clock is more than a second behind this one's
+// logDrift logs the prober's warning for a peer whose clock is more than a second behind
 // (api/rafthttp/probing_status.go).
 func (s *Server) logDrift(x *peer, drift time.Duration) {
 	for _, tripper := range roundTrippers {
@@ -158,7 +159,7 @@ func (s *Server) logDrift(x *peer, drift time.Duration) {
 	}
 }
 
-// logUnhealthy is what the prober logs of a member that it does not reach (api/rafthttp/probing_status.go).
+// logUnhealthy logs the prober's warning for an unreachable peer (api/rafthttp/probing_status.go).
 func (s *Server) logUnhealthy(x *peer) {
 	if x.dialError == nil {
 		return
@@ -169,7 +170,7 @@ func (s *Server) logUnhealthy(x *peer) {
 	}
 }
 
-// logStopped is what a member logs of a peer that it leaves (api/rafthttp/peer.go stop).
+// logStopped logs the messages that etcd writes when it disconnects from a peer (api/rafthttp/peer.go stop).
 func (s *Server) logStopped(x *peer) {
 	own, id := logline.ID(s.id), logline.ID(x.id)
 	s.log.info("rafthttp/peer.go:316", "stopping remote peer", "remote-peer-id", id)
@@ -188,7 +189,7 @@ func (s *Server) logStopped(x *peer) {
 	s.log.info("rafthttp/peer.go:321", "stopped remote peer", "remote-peer-id", id)
 }
 
-// logRequest is what a member logs of a request that took long (api/v3rpc/interceptor.go, v3.6).
+// logRequest logs etcd's "request stats" warning for a slow request (api/v3rpc/interceptor.go, v3.6).
 func (s *Server) logRequest(call *serverCall, took time.Duration, failed bool) {
 	method, content := "Txn", ""
 	switch r := call.request.(type) {
@@ -213,7 +214,7 @@ func (s *Server) logRequest(call *serverCall, took time.Duration, failed bool) {
 		len(content), "response count", answers, "response size", 28*answers, "request content", content)
 }
 
-// logIfSlow logs a call that ends now, if it took long. A read counts as slow with its wait for the leader
+// logIfSlow logs a call that is ending now if it was slow. A read's duration includes its wait for the leader
 // (etcdserver/txn/util.go).
 func (c *serverCall) logIfSlow(err error) {
 	s := c.conn.serving.server
@@ -229,7 +230,8 @@ func (c *serverCall) logIfSlow(err error) {
 	}
 }
 
-// logSlowApply logs the entry that has waited for the database. Entries behind it wait before they are timed.
+// logSlowApply logs the first entry that was blocked by a database commit. Later entries are not logged, because etcd
+// starts timing them only after that wait.
 func (s *Server) logSlowApply(e *pb.Entry, took time.Duration) {
 	if e.GetType() == pb.EntryNormal && len(e.Data) > 0 && e.GetIndex() > s.applied {
 		id, _ := s.entries.decode(e.GetIndex(), e.Data)

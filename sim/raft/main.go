@@ -18,13 +18,13 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// Main is the etcd program: it parses etcd's flags from argv (without the program's name) and runs a member until the
-// process ends.
+// Main is the etcd program. It parses etcd's flags from argv, which excludes the program name, and runs a member until
+// the process exits.
 //
-// Models etcd's start (server/etcdmain, embed.StartEtcd, etcdserver/bootstrap.go, v3.6). Leaves out: discovery.
+// Models etcd's startup (server/etcdmain, embed.StartEtcd, etcdserver/bootstrap.go, v3.6). Leaves out: discovery.
 func Main(p *hardware.Process, argv []string) { MainLogging(p, argv, nil) }
 
-// MainLogging is Main, and told is given each line that the member logs.
+// MainWithLogSink is like Main but passes each log line to sink.
 func MainLogging(p *hardware.Process, argv []string, told func(*logline.Line)) {
 	log := &memberLog{process: p, sink: told}
 	s := &Server{process: p, scope: p.Scope(), kernel: p.Kernel(), log: log, started: p.Kernel().Now()}
@@ -58,20 +58,20 @@ func MainLogging(p *hardware.Process, argv []string, told func(*logline.Line)) {
 	})
 }
 
-// bootstrap finds out who the member is, opens its files and ports, and starts it.
+// bootstrap determines the member's identity, opens its files and ports, and starts it.
 func (s *Server) bootstrap(p *sim.Proc) error {
 	s.wal = &writeAheadLog{}
 	disk := s.process.Machine().Disk()
 	var db *Database
 	if content, err := disk.Read(s.config.dbPath()); err == nil {
-		if db, _ = content.(*Database); db != nil && db.index == 0 { // nothing was ever saved
+		if db, _ = content.(*Database); db != nil && db.index == 0 { // the database was never saved
 			db = nil
 		}
 	}
 	s.cluster = newMembership()
 	if disk.HasLog(s.config.walPath()) {
 		s.wal.log = disk.OpenLog(s.config.walPath())
-		if len(s.wal.log.Records()) == 0 { // a copy that a power cut has emptied
+		if len(s.wal.log.Records()) == 0 { // a copied WAL that was emptied by a power loss
 			s.fatal("failed to read WAL, cannot be repaired", errors.New("wal: snapshot not found"))
 			return nil
 		}
@@ -96,7 +96,7 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 	if err := s.wal.log.Append(&walMetadata{s.id, known.id}); err != nil {
 		return fmt.Errorf("cannot access member directory: %w", err)
 	}
-	s.wal.log.Replace(s.wal.log.Records()) // what is in a new log is synced before it gets its name
+	s.wal.log.Replace(s.wal.log.Records()) // etcd syncs a new WAL before renaming it into place
 	s.raftLog = newRaftLog()
 	s.store = mvcc.NewSharing(versionsOf(s.kernel))
 	s.peers.initial, s.joined = known.members, !s.config.NewCluster
@@ -105,19 +105,20 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 
 type versionsKey struct{}
 
-// versionsOf returns what the members of a simulation share: the versions of keys, which are equal in all of them.
+// versionsOf returns the key versions that all members of a simulation share, since they are identical on every member.
 func versionsOf(k *sim.Kernel) *mvcc.Versions {
 	return k.Memo(versionsKey{}, func() any { return mvcc.NewVersions() }).(*mvcc.Versions)
 }
 
-// verifyInitial is VerifyBootstrap and advertiseMatchesCluster (config/config.go).
+// verifyInitial validates the initial cluster flags, like etcd's VerifyBootstrap and advertiseMatchesCluster
+// (config/config.go).
 func (s *Server) verifyInitial(initial map[string][]string) error {
 	mine := initial[s.config.Name]
 	if mine == nil {
 		return fmt.Errorf("couldn't find local name %q in the initial cluster configuration", s.config.Name)
 	}
 	seen := map[string]bool{}
-	for _, urls := range initial { // any order: the same error whichever comes first
+	for _, urls := range initial { // any order: every duplicate URL gives the same error
 		for _, u := range urls {
 			if seen[u] {
 				return fmt.Errorf("initial cluster %s has duplicate url", s.config.InitialCluster)
@@ -132,12 +133,12 @@ func (s *Server) verifyInitial(initial map[string][]string) error {
 	return nil
 }
 
-// initialCluster is the cluster that a member without data starts in: the one that its flags describe, or the
-// existing one.
+// initialCluster returns the membership for a member without data: the one that its flags describe, or that of the
+// existing cluster.
 func (s *Server) initialCluster(p *sim.Proc, initial map[string][]string) (*membership, error) {
 	local := bootstrapMembership(initial, s.config.InitialClusterToken)
 	if s.config.NewCluster {
-		// 1 s: BootstrapTimeoutEffective.
+		// The 1 s timeout is etcd's BootstrapTimeoutEffective.
 		if remote := s.fetchCluster(p, initial, time.Second); remote != nil {
 			me := local.byName(s.config.Name)
 			if m := remote.members.find(me.ID); m != nil && len(m.ClientURLs) > 0 {
@@ -146,7 +147,7 @@ func (s *Server) initialCluster(p *sim.Proc, initial map[string][]string) (*memb
 		}
 		return local, nil
 	}
-	remote := s.fetchCluster(p, initial, 10*time.Second) // 10 s: GetClusterFromRemotePeers
+	remote := s.fetchCluster(p, initial, 10*time.Second) // 10 s, as in etcd's GetClusterFromRemotePeers
 	if remote == nil {
 		return nil, fmt.Errorf("cannot fetch cluster info from peer urls: could not retrieve cluster information from " +
 			"the given URLs")
@@ -159,10 +160,10 @@ func (s *Server) initialCluster(p *sim.Proc, initial map[string][]string) (*memb
 	return known, nil
 }
 
-// fetchCluster asks the other members, one after the other, who the members are.
+// fetchCluster requests the membership from each of the other members in turn. It returns nil if none responds.
 func (s *Server) fetchCluster(p *sim.Proc, initial map[string][]string, within time.Duration) *membership {
 	var urls []string
-	for name, list := range initial { // any order: sorted below
+	for name, list := range initial { // any order: the result is sorted afterward
 		if name != s.config.Name {
 			urls = append(urls, list...)
 		}
@@ -179,7 +180,7 @@ func (s *Server) fetchCluster(p *sim.Proc, initial map[string][]string, within t
 	return nil
 }
 
-// restart brings a member back from its files.
+// restart starts a member from its existing data directory.
 func (s *Server) restart(db *Database) error {
 	s.log.info("etcdmain/etcd.go:107", "server has already been initialized", "data-dir", s.config.DataDir, "dir-type",
 		"member")
@@ -215,7 +216,7 @@ func (s *Server) restart(db *Database) error {
 	return s.start(content, false)
 }
 
-// forceNewCluster drops what is not committed and makes this member the only one (bootstrapRaftFromWALStandalone).
+// forceNewCluster discards uncommitted entries and removes all other members (bootstrapRaftFromWALStandalone).
 func (s *Server) forceNewCluster() {
 	state := s.raftLog.hardState
 	if etcdraft.IsEmptyHardState(state) {
@@ -237,7 +238,7 @@ func (s *Server) forceNewCluster() {
 		}
 	}
 	ids := make([]uint64, 0, len(members))
-	for id, there := range members { // any order: sorted below
+	for id, there := range members { // any order: the result is sorted afterward
 		if there && id != s.id {
 			ids = append(ids, id)
 		}
@@ -287,8 +288,8 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	}
 	s.birth = s.emit(sim.Detail, "MemberStarted", "")
 	s.peers.update()
-	// No two programs start in the same microsecond: without a phase of its own a member whose machine was switched
-	// on together with another would tick, and campaign, at exactly the same time for ever.
+	// Give each member a random tick phase. Otherwise members on machines that were powered on together would tick, and
+	// campaign, at exactly the same instants forever.
 	phase := s.scope.Rand("etcd/"+s.process.Machine().Name).Between(0, s.config.Heartbeat)
 	s.rest.server = s
 	s.rest.timer = s.scope.AfterRun(phase, "raft tick", s)
@@ -319,7 +320,7 @@ func (s *Server) listen() error {
 			return err
 		}
 	}
-	opened := map[int]bool{} // several URLs with the same port are one socket here
+	opened := map[int]bool{} // URLs with the same port share one socket in ksim
 	for _, u := range s.config.ListenClientURLs {
 		_, port, err := hardware.SplitAddress(u)
 		if err != nil {
@@ -353,7 +354,7 @@ func (s *Server) listen() error {
 	return nil
 }
 
-// adjustTicks lets the first election come sooner, once it is known that peers are there (EtcdServer.adjustTicks).
+// adjustTicks brings the first election forward once peers are connected (EtcdServer.adjustTicks).
 func (s *Server) adjustTicks(looked int) {
 	members := max(len(s.cluster.members), len(s.peers.initial))
 	if members <= 1 {
@@ -370,7 +371,7 @@ func (s *Server) adjustTicks(looked int) {
 				active++
 			}
 		}
-		if active > 1 { // etcd counts remote members only
+		if active > 1 { // as in etcd, only remote members are counted
 			s.advanceTicks(s.config.electionTicks() - 2)
 			return
 		}
@@ -378,7 +379,7 @@ func (s *Server) adjustTicks(looked int) {
 	})
 }
 
-// tickLook is how often adjustTicks looks for peers.
+// adjustTicksInterval is how often adjustTicks polls for connected peers.
 const tickLook = 50 * time.Millisecond
 
 func (s *Server) advanceTicks(n int) {
@@ -389,10 +390,10 @@ func (s *Server) advanceTicks(n int) {
 	s.advance()
 }
 
-// publishPause follows an attempt to publish that was refused at once. chosen.
+// publishRetryDelay is the delay after a publish attempt that was rejected immediately. The value is arbitrary.
 const publishPause = 100 * time.Millisecond
 
-// publish makes the member known through raft; clients are served once that is applied.
+// publish publishes the member's attributes through raft. The member starts serving clients once that entry is applied.
 func (s *Server) publish() {
 	attributes := &memberAttributes{s.id, s.config.Name, s.config.AdvertiseClientURLs}
 	began := s.kernel.Now()
@@ -401,8 +402,8 @@ func (s *Server) publish() {
 			s.log.warn("etcdserver/server.go:1844", "failed to publish local member to cluster through raft",
 				"local-member-id", logline.ID(s.id), "local-member-attributes", s.attributes(), "publish-timeout",
 				s.config.requestTimeout(), "error", err.Error())
-			// etcd tries again at once. Some refusals take no time, as that of a leader that hands its lead over, and
-			// virtual time would stand still without a pause.
+			// etcd retries immediately. Some rejections take no virtual time, such as one from a leader that is transferring
+			// leadership, so without a delay the clock would never advance.
 			var pause time.Duration
 			if s.kernel.Now() == began {
 				pause = publishPause
@@ -418,13 +419,13 @@ func (s *Server) publish() {
 		}
 		s.log.info("embed/serve.go:139", "ready to serve client requests")
 		s.serving.open()
-		s.kernel.Because(max(s.kernel.Cause(), s.birth)) // it waited for a leader, or only for itself
+		s.kernel.Because(max(s.kernel.Cause(), s.birth)) // the cause is the election if the member waited for one, and otherwise its own start
 		s.emit(sim.Story, "MemberReady", s.config.Name+" serves clients")
 		s.process.Changed()
 	}))
 }
 
-// proposeClusterVersion has a new leader publish the version that the cluster works at, if there is none yet.
+// proposeClusterVersion makes a new leader propose the cluster version if none is set yet.
 func (s *Server) proposeClusterVersion() {
 	if s.cluster.version == "" {
 		version := storageVersion(s.config.Version)
@@ -432,7 +433,7 @@ func (s *Server) proposeClusterVersion() {
 	}
 }
 
-// terminate is what SIGTERM does (embed.Etcd.Close): refuse and drain clients, hand the lead over, stop.
+// terminate handles SIGTERM like embed.Etcd.Close: it drains clients, transfers leadership and exits.
 func (s *Server) terminate() {
 	if s.stopping {
 		return
@@ -461,7 +462,7 @@ func (s *Server) terminate() {
 	})
 }
 
-// saveOnStop leaves the database file as new as the member is, as closing the backend does.
+// saveOnStop saves the member's current state to its database file, as closing the backend does.
 func (s *Server) saveOnStop() {
 	if err := s.save(s.database()); err != nil {
 		s.log.warn("storage/backend.go:80", "failed to save the database", "error", err.Error())

@@ -15,10 +15,10 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// maintain serves requests about the member and the cluster.
+// serveMaintenance serves maintenance and cluster membership requests.
 //
-// Models etcd's maintenance and cluster services (server/etcdserver/api/v3rpc/maintenance.go and member.go,
-// server.go, v3.6).
+// Models etcd's maintenance and cluster services (server/etcdserver/api/v3rpc/maintenance.go and member.go, server.go,
+// v3.6).
 func (s *Server) maintain(call *serverCall, request any) {
 	switch r := request.(type) {
 	case *StatusRequest:
@@ -34,7 +34,7 @@ func (s *Server) maintain(call *serverCall, request any) {
 			call.answer(&DowngradeResponse{s.header(), version}, cmp.Or(err, s.checkDowngrade(r)))
 		}))
 	case *AlarmRequest:
-		s.propose(r, call) // also to list them
+		s.propose(r, call) // even listing alarms goes through raft
 	case *DefragmentRequest:
 		s.defragment(call)
 	case *SnapshotRequest:
@@ -69,13 +69,13 @@ func (s *Server) maintain(call *serverCall, request any) {
 }
 
 // checkDowngrade allows a downgrade only to the minor release before the cluster's (etcdserver/version/manager.go,
-// v3.6). No downgrade is ever under way, because enabling one is not modelled.
+// v3.6). No downgrade is ever in progress, because enabling one is not modeled.
 func (s *Server) checkDowngrade(r *DowngradeRequest) error {
 	switch {
 	case r.Action == DowngradeCancel && s.config.minor() < 6:
 		return etcdError(FailedPrecondition, "no inflight downgrade job")
 	case r.Action == DowngradeCancel:
-		return nil // the member only logs that there is none
+		return nil // etcd only logs that no downgrade is in progress
 	}
 	var major, minor, patch, current int
 	if n, _ := fmt.Sscanf(r.Version+".0", "%d.%d.%d", &major, &minor, &patch); n != 3 {
@@ -93,7 +93,7 @@ func (s *Server) checkDowngrade(r *DowngradeRequest) error {
 	return nil
 }
 
-// compactedAt is the revision up to which a store is compacted; -1: never (mvcc.store.compactMainRev).
+// compactedAt returns the revision up to which a store is compacted, or -1 if it never was (mvcc.store.compactMainRev).
 func compactedAt(s *mvcc.Store) int64 {
 	if at := s.CompactRevision(); at != 0 {
 		return at
@@ -106,7 +106,7 @@ func (s *Server) status() *StatusResponse {
 	r := &StatusResponse{Header: s.header(), Version: s.config.Version, StorageVersion: storageVersion(s.config.Version),
 		DBSize: s.store.Size(), DBSizeInUse: s.store.SizeInUse(), DBSizeQuota: s.config.QuotaBytes, Leader: s.lead,
 		RaftIndex: s.committed, RaftTerm: s.term, RaftAppliedIndex: s.applied, IsLearner: s.isLearner()}
-	// A new database has the layout of v3.5 until the storage version's monitor looks (etcdserver/server.go).
+	// A new database reports storage version 3.5 until the storage version monitor first runs (etcdserver/server.go).
 	if s.joined && s.kernel.Now().Sub(s.started) < monitorVersionEvery && s.config.minor() >= 6 {
 		r.StorageVersion = "3.5.0"
 	}
@@ -119,10 +119,10 @@ func (s *Server) status() *StatusResponse {
 	return r
 }
 
-// monitorVersionEvery is etcdserver.monitorVersionInterval.
+// monitorVersionInterval is how often etcd's storage version monitor runs (etcdserver.monitorVersionInterval).
 const monitorVersionEvery = 5 * time.Second
 
-// storageVersion is the version of the database's layout: the minor release.
+// storageVersion returns the storage version for an etcd version, which is its minor release with patch 0.
 func storageVersion(version string) string {
 	parts := strings.SplitN(version, ".", 3)
 	if len(parts) < 2 {
@@ -131,10 +131,11 @@ func storageVersion(version string) string {
 	return parts[0] + "." + parts[1] + ".0"
 }
 
-// defragBandwidth is how fast a database is rewritten. chosen: 100 MB/s of what is in use.
+// defragBandwidth is the rate at which defragmentation rewrites the data in use, in bytes per second. It is an
+// estimate, not a measurement.
 const defragBandwidth = 100 << 20
 
-// defragment blocks reads and applying on this member until the database is rewritten.
+// defragment rewrites the database, blocking reads and applies on this member until it finishes.
 func (s *Server) defragment(call *serverCall) {
 	if s.blocked {
 		s.watches.later = append(s.watches.later, func() { s.defragment(call) })
@@ -170,10 +171,10 @@ func (s *Server) moveLeader(call *serverCall, r *MoveLeaderRequest) {
 	})
 }
 
-// ErrTimeoutLeaderTransfer is returned when a lead could not be handed over in time.
+// ErrTimeoutLeaderTransfer is returned when a leadership transfer does not complete in time.
 var ErrTimeoutLeaderTransfer = etcdError(Unknown, "request timed out, leader transfer took too long")
 
-// transferLead hands the lead to another member and looks, every heartbeat, whether that has it.
+// transferLeadership transfers leadership to another member and polls for completion every heartbeat interval.
 func (s *Server) transferLead(to uint64, within time.Duration, done func(ok bool)) {
 	s.log.info("etcdserver/server.go:1257", "leadership transfer starting", "local-member-id", logline.ID(s.id),
 		"current-leader-member-id", logline.ID(s.lead), "transferee-member-id", logline.ID(to))
@@ -197,7 +198,7 @@ func (s *Server) transferLead(to uint64, within time.Duration, done func(ok bool
 	}, func() { done(false) })
 }
 
-// longestConnected returns the voter that has been connected longest, 0 if there is none.
+// longestConnected returns the voting peer that has been connected the longest, or 0 if there is none.
 func (s *Server) longestConnected() (id uint64) {
 	var since sim.Time
 	for _, x := range s.peers.order {
@@ -231,7 +232,7 @@ func (s *Server) memberAdd(r *MemberAddRequest, reply func(any, error)) {
 			return
 		}
 		wanted, peers := s.cluster.voters(), "all"
-		if wanted > 1 && atLeast(s.config.Version, 6, 14) { // the new one counts as down, others may be
+		if wanted > 1 && atLeast(s.config.Version, 6, 14) { // the new member counts as down, but only a quorum has to be connected
 			wanted, peers = (wanted+1)/2+1, "majority"
 		}
 		if s.peers.connectedSince(s.kernel.Now().Add(-healthInterval)) < wanted {
@@ -249,7 +250,8 @@ func (s *Server) memberAdd(r *MemberAddRequest, reply func(any, error)) {
 	})
 }
 
-// refuseUnhealthy refuses to add or remove a member, because too few peers have been connected for long enough.
+// rejectUnhealthy rejects a request to add or remove a member because too few peers have been connected for long
+// enough.
 func (s *Server) refuseUnhealthy(reply func(any, error), verb, peers, member string) {
 	s.log.warn("etcdserver/server.go:1433", "rejecting member "+verb+" request; local member has not been connected to "+
 		peers+" peers, reconfigure breaks active quorum", "local-member-id", logline.ID(s.id), "requested-member-"+verb,
@@ -257,7 +259,7 @@ func (s *Server) refuseUnhealthy(reply func(any, error), verb, peers, member str
 	reply(nil, ErrUnhealthy)
 }
 
-// configure proposes a change of the membership.
+// configure proposes a membership change and replies once it is applied.
 func (s *Server) configure(reply func(any, error), kind pb.ConfChangeType, about memberContext,
 	answer func([]Member) any) {
 	cc := &pb.ConfChange{Type: kind.Enum(), NodeId: new(about.ID)}
@@ -306,10 +308,11 @@ func (s *Server) memberUpdate(r *MemberUpdateRequest, reply func(any, error)) {
 	s.configure(reply, pb.ConfChangeUpdateNode, memberContext{Member: updated}, s.changed)
 }
 
-// learnerReady is how much of the leader's log a learner must have, in percent (readyPercentThreshold).
+// learnerReadyPercent is the share of the leader's log that a learner needs before promotion (readyPercentThreshold).
 const learnerReady = 90
 
-// memberPromote makes a learner a voter. Only the leader knows how far it is.
+// memberPromote promotes a learner to a voting member. Followers forward the request, since only the leader knows the
+// learner's progress.
 func (s *Server) memberPromote(r *MemberPromoteRequest, reply func(any, error)) {
 	m := s.cluster.members.find(r.ID)
 	switch {

@@ -12,21 +12,21 @@ import (
 	"time"
 )
 
-// memberID derives a member's ID as etcd does (etcdserver/api/membership/member.go, v3.6): from the peer URLs and
-// the cluster token, for members that the cluster begins with.
+// memberID derives the ID of an initial member from its peer URLs and the cluster token, as etcd does
+// (etcdserver/api/membership/member.go, v3.6).
 func memberID(peerURLs []string, token string) uint64 {
 	sorted := slices.Clone(peerURLs)
 	sort.Strings(sorted)
 	return firstBytes([]byte(strings.Join(sorted, "") + token))
 }
 
-// addedMemberID derives the ID of a member that is added at run time: from the peer URLs and the time, so it is
+// addedMemberID derives the ID of a member added at run time from its peer URLs and the current time, so that it is
 // always new.
 func addedMemberID(peerURLs []string, now time.Time) uint64 {
 	return memberID(peerURLs, fmt.Sprintf("%d", now.Unix()))
 }
 
-// clusterID derives the cluster's ID from the IDs of its first members.
+// clusterID derives the cluster ID from the IDs of the initial members.
 func clusterID(members []uint64) uint64 {
 	sorted := slices.Clone(members)
 	slices.Sort(sorted)
@@ -42,7 +42,7 @@ func firstBytes(b []byte) uint64 {
 	return binary.BigEndian.Uint64(sum[:8])
 }
 
-// parseInitialCluster reads --initial-cluster: name=url pairs, a name with several URLs several times.
+// parseInitialCluster parses the name=url pairs of --initial-cluster. A name appears once for each of its URLs.
 func parseInitialCluster(list string) (map[string][]string, error) {
 	urls := map[string][]string{}
 	for _, pair := range splitURLs(list) {
@@ -55,21 +55,21 @@ func parseInitialCluster(list string) (map[string][]string, error) {
 	return urls, nil
 }
 
-// membership is what a member knows of the cluster's members: etcd's RaftCluster.
+// membership is a member's view of the cluster's members, like etcd's RaftCluster.
 type membership struct {
-	id      uint64 // of the cluster
+	id      uint64 // the cluster ID
 	members roster
 	removed map[uint64]bool
-	version string // of the cluster
+	version string // the cluster version
 	changes int
 }
 
 func newMembership() *membership { return &membership{removed: map[uint64]bool{}} }
 
-// roster is members by ID, as etcdctl member list prints them.
+// memberList is a list of members sorted by ID, the order in which etcdctl member list prints them.
 type roster []*Member
 
-// find returns the member of that ID, nil if there is none.
+// find returns the member with the given ID, or nil if there is none.
 func (r roster) find(id uint64) *Member {
 	for _, m := range r {
 		if m.ID == id {
@@ -79,7 +79,7 @@ func (r roster) find(id uint64) *Member {
 	return nil
 }
 
-// put adds a member, or replaces the one of its ID.
+// put adds a member, replacing any with the same ID.
 func (r *roster) put(m *Member) {
 	i, found := slices.BinarySearchFunc(*r, m, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
 	if !found {
@@ -88,16 +88,16 @@ func (r *roster) put(m *Member) {
 	(*r)[i] = m
 }
 
-// remove takes a member out, if there is one of that ID.
+// remove removes the member with the given ID, if there is one.
 func (r *roster) remove(id uint64) {
 	*r = slices.DeleteFunc(*r, func(m *Member) bool { return m.ID == id })
 }
 
-// bootstrapMembership is the cluster that --initial-cluster describes.
+// bootstrapMembership returns the membership that --initial-cluster describes.
 func bootstrapMembership(urls map[string][]string, token string) *membership {
 	c := newMembership()
 	var ids []uint64
-	for name, peers := range urls { // any order: the IDs are sorted
+	for name, peers := range urls { // any order: the members and IDs end up sorted
 		m := &Member{ID: memberID(peers, token), Name: name, PeerURLs: peers}
 		c.members.put(m)
 		ids = append(ids, m.ID)
@@ -106,7 +106,7 @@ func bootstrapMembership(urls map[string][]string, token string) *membership {
 	return c
 }
 
-// list returns copies of the members, for an answer.
+// list returns copies of the members, for use in a response.
 func (c *membership) list() []Member {
 	var list []Member
 	for _, m := range c.members {
@@ -115,7 +115,7 @@ func (c *membership) list() []Member {
 	return list
 }
 
-// clone returns a copy that does not change with c.
+// clone returns a copy that is independent of c.
 func (c *membership) clone() *membership {
 	d := newMembership()
 	d.id, d.version = c.id, c.version
@@ -123,7 +123,7 @@ func (c *membership) clone() *membership {
 		copied := *m
 		d.members = append(d.members, &copied)
 	}
-	for id := range c.removed { // any order: into a map
+	for id := range c.removed { // any order: the loop only fills a map
 		d.removed[id] = true
 	}
 	return d
@@ -147,7 +147,7 @@ func (c *membership) voters() (n int) {
 	return n
 }
 
-// startedVoters counts voters that have published themselves, leaving one out.
+// startedVoters counts the voting members that have published their attributes, excluding the member with ID except.
 func (c *membership) startedVoters(except uint64) (n int) {
 	for _, m := range c.members {
 		if !m.IsLearner && m.Name != "" && m.ID != except {
@@ -157,16 +157,18 @@ func (c *membership) startedVoters(except uint64) (n int) {
 	return n
 }
 
-// readyToAdd is IsReadyToAddVotingMember: enough voters have started for the quorum of the new size.
+// readyToAdd reports whether enough voting members have started to form a quorum after one is added
+// (IsReadyToAddVotingMember).
 func (c *membership) readyToAdd() bool {
 	started := c.startedVoters(0)
 	if c.voters() == 1 && started == 1 {
-		return true // a cluster of one may grow to two, though that stops it until the second has joined
+		return true // a one-member cluster may grow to two, although it loses quorum until the second joins
 	}
 	return started >= (c.voters()+1)/2+1
 }
 
-// readyToRemove is IsReadyToRemoveVotingMember: enough others have started for the quorum without it.
+// readyToRemove reports whether enough other voting members have started to form a quorum after the removal
+// (IsReadyToRemoveVotingMember).
 func (c *membership) readyToRemove(id uint64) bool {
 	rest := c.voters()
 	if m := c.members.find(id); m != nil && !m.IsLearner {
@@ -175,13 +177,14 @@ func (c *membership) readyToRemove(id uint64) bool {
 	return c.startedVoters(id) >= rest/2+1
 }
 
-// readyToPromote is IsReadyToPromoteMember.
+// readyToPromote reports whether enough members have started to form a quorum after the promotion
+// (IsReadyToPromoteMember).
 func (c *membership) readyToPromote(id uint64) bool {
-	started := c.startedVoters(0) + 1 // the learner, which is taken to have started
+	started := c.startedVoters(0) + 1 // the learner is assumed to have started
 	return started >= (c.voters()+1)/2+1
 }
 
-// checkAdd returns what speaks against adding a member (ValidateConfigurationChange).
+// checkAdd returns an error if the member cannot be added (ValidateConfigurationChange).
 func (c *membership) checkAdd(m *Member, maxLearners int) error {
 	if c.removed[m.ID] {
 		return ErrMemberNotFound
@@ -206,14 +209,15 @@ func (c *membership) checkAdd(m *Member, maxLearners int) error {
 	return nil
 }
 
-// assignIDs takes names' IDs from an existing cluster by their peer URLs (ValidateClusterAndAssignIDs).
+// assignIDs matches the locally configured members to those of an existing cluster by peer URL, and adopts their IDs
+// (ValidateClusterAndAssignIDs).
 func assignIDs(local map[string][]string, existing *membership) (*membership, error) {
 	if len(local) != len(existing.members) {
 		return nil, errors.New("member count is unequal")
 	}
 	c := existing.clone()
 	names := make([]string, 0, len(local))
-	for name := range local { // any order: sorted below
+	for name := range local { // any order: the result is sorted afterward
 		names = append(names, name)
 	}
 	sort.Strings(names)
@@ -232,7 +236,7 @@ func assignIDs(local map[string][]string, existing *membership) (*membership, er
 	return c, nil
 }
 
-// describeMembers is how %+v prints members.
+// describeMembers formats the members as %+v prints them in etcd.
 func describeMembers(c *membership) string {
 	var all []string
 	for _, m := range c.members {

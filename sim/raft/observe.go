@@ -10,9 +10,10 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// What observers (user interface, expectations, reports) see of a member: the Server is its process's published view.
+// This file contains the accessors that observers (the UI, expectations and reports) use. A Server is the published
+// view of its process.
 
-// InUse reports whether a member that runs on a machine has locked a database file.
+// DatabaseInUse reports whether a member running on m has locked the database file at path.
 func InUse(m *hardware.Machine, path string) bool {
 	for _, p := range m.Processes() {
 		if s, ok := p.View().(*Server); ok && s.config.dbPath() == path {
@@ -31,7 +32,7 @@ func (s *Server) MemberID() uint64 { return s.id }
 // ClusterID returns the cluster's ID.
 func (s *Server) ClusterID() uint64 { return s.cluster.id }
 
-// Role returns leader, follower, candidate or learner.
+// Role returns "leader", "follower", "candidate" or "learner".
 func (s *Server) Role() string {
 	switch {
 	case s.role == etcdraft.StateLeader:
@@ -44,19 +45,19 @@ func (s *Server) Role() string {
 	return "candidate"
 }
 
-// Patience returns how long the member waits for a word from a leader before it stands for election itself. It is
-// chosen anew for each term.
+// ElectionTimeout returns how long the member waits to hear from a leader before it campaigns. It is randomized for
+// each term.
 func (s *Server) Patience() time.Duration {
 	return time.Duration(*s.elections.randomized) * s.config.Heartbeat
 }
 
-// Stands returns when the member stands for election, unless it hears a leader before. It is 0 while a leader is heard,
-// and for members that cannot be elected.
+// ElectionDeadline returns when the member will campaign unless it hears from a leader first. It is 0 while heartbeats
+// are arriving, and for leaders and learners.
 func (s *Server) Stands() sim.Time { return s.stands }
 
-// lookAtTimer notes when the member stands for election, after a tick.
+// updateElectionDeadline recomputes the member's election deadline after a tick.
 func (s *Server) lookAtTimer() {
-	const silence = 2 // ticks without a heartbeat, which comes once a tick
+	const silence = 2 // ticks tolerated without a heartbeat, which normally arrives every tick
 	var stands sim.Time
 	hears := *s.elections.state == etcdraft.StateFollower && *s.elections.elapsed <= silence
 	if !s.isLeader() && !s.isLearner() && !hears {
@@ -68,31 +69,31 @@ func (s *Server) lookAtTimer() {
 	}
 }
 
-// Leader returns the ID of the leader that the member knows, 0 if none.
+// Leader returns the ID of the leader known to the member, or 0 if there is none.
 func (s *Server) Leader() uint64 { return s.lead }
 
 // Term returns the raft term.
 func (s *Server) Term() uint64 { return s.term }
 
-// Commit returns the index up to which the member knows the log to be committed.
+// Commit returns the member's commit index.
 func (s *Server) Commit() uint64 { return s.committed }
 
-// Applied returns the index that the member has applied.
+// Applied returns the index of the last entry that the member has applied.
 func (s *Server) Applied() uint64 { return s.applied }
 
 // Revision returns the store's revision.
 func (s *Server) Revision() int64 { return s.store.Revision() }
 
-// Store returns the member's store; it must only be read.
+// Store returns the member's store, which the caller must not modify.
 func (s *Server) Store() *mvcc.Store { return s.store }
 
-// Alarms returns the alarms that are raised.
+// Alarms returns the active alarms.
 func (s *Server) Alarms() []AlarmMember { return s.alarms }
 
-// Quota returns how large the database may become.
+// Quota returns the maximum database size in bytes.
 func (s *Server) Quota() int64 { return s.config.QuotaBytes }
 
-// Alarm returns the alarm that this member has raised; "": none.
+// Alarm returns the type of the alarm raised by this member, or "" if there is none.
 func (s *Server) Alarm() string {
 	for _, a := range s.alarms {
 		if a.MemberID == s.id {
@@ -102,26 +103,26 @@ func (s *Server) Alarm() string {
 	return ""
 }
 
-// Members returns the members that this one knows.
+// Members returns the cluster's members, as known to this member.
 func (s *Server) Members() []Member { return s.cluster.list() }
 
-// MembersChanged returns how often that list has changed since the member was started.
+// MembersChanged returns how many times the member list has changed since the member started.
 func (s *Server) MembersChanged() int { return s.cluster.changes }
 
-// EachMember shows the members that this one knows, which must only be read, in the order of member list.
+// EachMember calls do for each known member, in ID order. do must not modify the member.
 func (s *Server) EachMember(do func(*Member)) {
 	for _, m := range s.cluster.members {
 		do(m)
 	}
 }
 
-// Serving reports whether clients are served.
+// Serving reports whether the member is serving clients.
 func (s *Server) Serving() bool { return s.serving.ready && !s.serving.draining }
 
 // LeaderChanges returns how many leaders the member has seen.
 func (s *Server) LeaderChanges() int { return s.newTerms }
 
-// Watchers returns how many watches are open.
+// Watchers returns the number of open watches.
 func (s *Server) Watchers() int { return s.store.Watchers() }
 
 // Started returns when the member was started.

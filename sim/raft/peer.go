@@ -13,51 +13,51 @@ import (
 	"ksim/sim/raft/logline"
 )
 
-// peers carries raft's messages to the other members.
+// peerTransport carries raft messages to and from the other members.
 //
-// Models etcd's rafthttp (server/etcdserver/api/rafthttp, v3.6): each member dials every other one and reads from
-// that connection what the other writes, so a pair of members has two streams; while there is none, the pipeline posts.
-// Leaves out: the second, version 2 message stream.
+// Models etcd's rafthttp (server/etcdserver/api/rafthttp, v3.6): each member dials every other member and reads that
+// member's messages from the connection, so each pair has two streams. While a stream is down, messages are posted
+// through the pipeline. Leaves out: the separate version 2 message stream.
 type peers struct {
 	server  *Server
-	order   []*peer // by ID
-	initial roster  // known from the start, until the log says who the members are
-	remotes []*peer // see route
+	order   []*peer // the peers, sorted by ID
+	initial roster  // members known at startup, used until the raft log provides the membership
+	remotes []*peer // senders that are not known members; see route
 }
 
-// peer is one other member.
+// peer is the connection state for one other member.
 type peer struct {
 	id        uint64
 	urls      []string
-	next      int            // which URL is dialled next
-	in        *hardware.Conn // dialled by us: what it sends us
-	out       *hardware.Conn // dialled by it: what we send it
+	next      int            // index of the URL to dial next
+	in        *hardware.Conn // the stream that we dialed, on which the peer sends to us
+	out       *hardware.Conn // the stream that the peer dialed, on which we send to it
 	dialing   bool
 	cancel    func()
 	retry     sim.Timer
-	leaving   bool     // it was removed from the cluster,
-	gone      bool     // and is forgotten
-	since     sim.Time // since when both streams are there; -1: they are not
+	leaving   bool     // the peer was removed from the cluster and is about to be dropped
+	gone      bool     // the peer has been dropped
+	since     sim.Time // when both streams became established; -1 if either is down
 	sent      sim.Time
-	told      acknowledged // to it, on this stream
-	drifted   sim.Time     // when its clock was last complained about
-	posting   int          // messages on their way by the pipeline
-	complaint string       // the last refusal logged
-	dialError error        // of the last dial, for the log
+	told      acknowledged // the last append acknowledgment sent to the peer on this stream
+	drifted   sim.Time     // when the last clock drift warning was logged
+	posting   int          // number of messages in flight through the pipeline
+	complaint string       // the last rejection status that was logged
+	dialError error        // error from the most recent dial, for logging
 	probed    sim.Time
 }
 
-// acknowledged is what a follower has said last of its log, and how much of it was committed then.
+// appendAck is the content of a follower's MsgAppResp, together with its commit index at the time.
 type acknowledged struct{ term, index, committed uint64 }
 
-// repeats reports whether a message only confirms that the receiver, who is the leader, has told how far entries are
-// committed now. A follower answers that as it answers entries. It is a fifth of all messages, and raft does nothing
-// with it. The same answer without such news is another matter: a leader that probes a follower waits for it.
+// isRedundantAck reports whether m only acknowledges a new commit index from the leader. Such responses are a fifth of
+// all messages, and raft ignores them. A repeated response without a new commit index is not redundant, because a
+// leader that is probing the follower waits for it.
 func (x *peer) repeats(m *pb.Message, committed uint64) bool {
 	if m.GetType() != pb.MsgAppResp {
 		return false
 	}
-	if m.GetReject() { // the leader looks for where the logs part, and is to hear that it has found the place
+	if m.GetReject() { // the leader is searching for where the logs diverge and needs the next acknowledgment
 		x.told = acknowledged{}
 		return false
 	}
@@ -66,36 +66,36 @@ func (x *peer) repeats(m *pb.Message, committed uint64) bool {
 	return now.term == was.term && now.index == was.index && now.committed > was.committed
 }
 
-// What members say to each other besides raft's messages, which travel as they are.
+// Peer protocol messages other than raft messages, which are sent unwrapped.
 type (
-	// streamRequest opens a stream from the member that is dialled to the one that dials.
+	// streamRequest opens a stream on which the dialed member sends to the dialing member.
 	streamRequest struct {
 		from, to, cluster uint64
 		urls              []string
 	}
-	// refusal answers what is not served: HTTP 412 for another cluster or member, 410 for one that was removed, 404
-	// for one that is not known yet.
+	// peerRejection is an HTTP error response to a peer: 412 for the wrong cluster or member, 410 for a removed member,
+	// and 404 for a member that is not known yet.
 	refusal struct {
 		status  int
 		cluster uint64
 	}
 	linkHeartbeat struct{}
-	// membersRequest is GET /members.
+	// membersRequest represents GET /members.
 	membersRequest struct{}
 	membersAnswer  struct{ cluster *membership }
-	// snapshotPost is POST /raft/snapshot: a MsgSnap with the database.
+	// snapshotPost represents POST /raft/snapshot: a MsgSnap together with the database.
 	snapshotPost struct {
 		message *pb.Message
 		db      *Database
 		cluster uint64
 	}
-	// messagePost is POST /raft: a message, while there is no stream.
+	// messagePost represents POST /raft, which carries one message while there is no stream.
 	messagePost struct {
 		message *pb.Message
 		cluster uint64
-		urls    []string // of the sender
+		urls    []string // the sender's peer URLs
 	}
-	// peerRequest is one that only the leader can answer, and peerAnswer its answer.
+	// peerRequest forwards a request that only the leader can serve. The reply is a peerResponse.
 	peerRequest struct{ request any }
 	peerAnswer  struct {
 		response any
@@ -106,7 +106,7 @@ type (
 
 var heartbeatOfLink = &linkHeartbeat{}
 
-// update follows the membership: new members are dialled, removed ones forgotten.
+// update reconciles the peers with the membership, dialing new members and dropping removed ones.
 func (p *peers) update() {
 	s := p.server
 	known := s.cluster.members
@@ -125,14 +125,15 @@ func (p *peers) update() {
 	}
 	for _, x := range p.order {
 		if s.cluster.removed[x.id] && !x.leaving {
-			// The leader sends while it applies, so a removed member still hears that its removal is committed.
+			// Defer the removal until the current messages are sent, so that the removed member learns that its removal is
+			// committed.
 			x.leaving = true
 			s.scope.After(0, "removed peer", func() { p.remove(x) })
 		}
 	}
 }
 
-// find returns the peer of that ID, nil if there is none.
+// find returns the peer with the given ID, or nil if there is none.
 func (p *peers) find(id uint64) *peer {
 	for _, x := range p.order {
 		if x.id == id {
@@ -150,7 +151,7 @@ func (p *peers) add(x *peer) {
 	p.dial(x)
 }
 
-// remove forgets a peer, after a moment in which it can hear of its removal.
+// remove drops a peer. Its connections are closed after a delay, so that it can still learn of its removal.
 func (p *peers) remove(x *peer) {
 	x.gone = true
 	p.order = slices.DeleteFunc(p.order, func(other *peer) bool { return other == x })
@@ -167,7 +168,7 @@ func (p *peers) remove(x *peer) {
 	})
 }
 
-// dial opens the stream from a peer to us.
+// dial opens the stream on which a peer sends to us.
 func (p *peers) dial(x *peer) {
 	s := p.server
 	if x.dialing || x.in != nil || x.gone || len(x.urls) == 0 {
@@ -176,7 +177,7 @@ func (p *peers) dial(x *peer) {
 	x.dialing = true
 	x.retry.Stop()
 	url := x.urls[x.next%len(x.urls)]
-	// 1 s + election time-out: config.ServerConfig.PeerDialTimeout.
+	// The timeout is 1 s plus the election timeout, as in config.ServerConfig.PeerDialTimeout.
 	x.cancel = s.process.Dial(url, s.config.Election+dialBase, func(c *hardware.Conn, err error) {
 		x.dialing, x.cancel = false, nil
 		if x.dialError = err; err != nil {
@@ -184,7 +185,7 @@ func (p *peers) dial(x *peer) {
 			p.retryLater(x)
 			return
 		}
-		x.in, x.told = c, acknowledged{} // the leader may have taken us for unreachable
+		x.in, x.told = c, acknowledged{} // resend the next acknowledgment, since the leader may have marked us unreachable
 		c.OnMessage(func(msg any) { p.receive(x, c, msg) })
 		c.OnClose(func(err error) { p.lostIn(x, c, err) })
 		c.Send(&streamRequest{s.id, x.id, s.cluster.id, s.config.AdvertisePeerURLs})
@@ -204,7 +205,7 @@ func (p *peers) lostIn(x *peer, c *hardware.Conn, why error) {
 	p.retryLater(x)
 }
 
-// streamMsgApp is what etcd calls the streams between members in its log.
+// streamMsgApp is the name of the peer stream in etcd's log messages.
 const streamMsgApp = "stream MsgApp v2"
 
 func (p *peers) inactive(x *peer, why error) {
@@ -226,7 +227,7 @@ func (p *peers) active(x *peer) {
 	}
 }
 
-// receive takes what comes on a stream that we dialled.
+// receive handles a message on a stream that we dialed.
 func (p *peers) receive(x *peer, c *hardware.Conn, msg any) {
 	s := p.server
 	switch m := msg.(type) {
@@ -238,7 +239,7 @@ func (p *peers) receive(x *peer, c *hardware.Conn, msg any) {
 			p.active(x)
 		}
 		p.process(m)
-	case *linkHeartbeat: // followers have nothing else to say to each other
+	case *linkHeartbeat: // two followers exchange nothing but link heartbeats
 		if x.since < 0 && !x.gone {
 			p.active(x)
 		}
@@ -256,7 +257,7 @@ func (p *peers) receive(x *peer, c *hardware.Conn, msg any) {
 	}
 }
 
-// process gives raft a message; a proposal that a follower forwards waits for a leader, as in node.Step.
+// process passes a message to raft, unless the sender has been removed.
 func (p *peers) process(m *pb.Message) {
 	s := p.server
 	if m.GetFrom() == s.lead {
@@ -285,7 +286,7 @@ func (p *peers) refused(x *peer, r *refusal) {
 	}
 }
 
-// accept takes a connection on the peer port.
+// accept serves a connection on the peer port.
 func (p *peers) accept(c *hardware.Conn) {
 	c.OnMessage(func(msg any) {
 		switch m := msg.(type) {
@@ -305,7 +306,7 @@ func (p *peers) accept(c *hardware.Conn) {
 	})
 }
 
-// answer serves what only the leader can.
+// serveForwarded serves a request that a peer forwarded because only the leader can handle it.
 func (p *peers) answer(request any, reply func(any, error)) {
 	s := p.server
 	if r, ok := request.(*MemberPromoteRequest); ok && s.isLeader() {
@@ -319,7 +320,7 @@ func (p *peers) answer(request any, reply func(any, error)) {
 	reply(s.lessor.local(request))
 }
 
-// knownCluster is what GET /members answers.
+// knownCluster returns the membership for a GET /members response.
 func (p *peers) knownCluster() *membership {
 	known := p.server.cluster.clone()
 	if len(known.members) == 0 {
@@ -349,7 +350,7 @@ func (p *peers) serveStream(c *hardware.Conn, r *streamRequest) {
 		return
 	}
 	x := p.find(r.from)
-	if x == nil { // added by entries that this member has not applied yet
+	if x == nil { // the peer was added by entries that this member has not applied yet
 		s.log.warn("rafthttp/http.go:424", "failed to find remote peer in cluster", "local-member-id", logline.ID(s.id),
 			"remote-peer-id-stream-handler", logline.ID(s.id), "remote-peer-id-from", logline.ID(r.from), "cluster-id",
 			logline.ID(s.cluster.id))
@@ -368,10 +369,10 @@ func (p *peers) serveStream(c *hardware.Conn, r *streamRequest) {
 		}
 	})
 	p.active(x)
-	p.dial(x) // it is there: no need to wait for the next try
+	p.dial(x) // the peer is up, so dial back without waiting for the retry timer
 }
 
-// send gives messages to their peers' streams. What cannot be sent is dropped, and raft is told.
+// send sends raft messages to their peers. A message that cannot be sent is dropped and reported to raft.
 func (p *peers) send(messages []*pb.Message) {
 	s := p.server
 	var newestAppResp *pb.Message
@@ -404,7 +405,7 @@ func (p *peers) send(messages []*pb.Message) {
 	}
 }
 
-// keepAlive sends heartbeats on streams that were idle, and gives up streams on which nothing has come for 5 s.
+// keepAlive sends link heartbeats on idle streams and closes streams that have received nothing for 5 s.
 func (p *peers) keepAlive() {
 	now := p.server.kernel.Now()
 	for _, x := range p.order {
@@ -425,7 +426,7 @@ var (
 	errReadTimeout = errors.New("i/o timeout")
 )
 
-// request asks the leader what only it knows.
+// forwardToLeader forwards a request that only the leader can serve.
 func (p *peers) request(leader uint64, request any, done func(any, error)) {
 	x := p.find(leader)
 	if x == nil || len(x.urls) == 0 {
@@ -442,13 +443,13 @@ func (p *peers) request(leader uint64, request any, done func(any, error)) {
 	})
 }
 
-// activeSince reports whether the streams with a member have been there since then.
+// isActiveSince reports whether both streams to a member have been up since the given time.
 func (p *peers) activeSince(id uint64, since sim.Time) bool {
 	x := p.find(id)
 	return x != nil && x.since >= 0 && x.since <= since
 }
 
-// connectedSince counts the voters that have been connected since then, this member included.
+// connectedSince counts the voting members, including this one, that have been connected since the given time.
 func (p *peers) connectedSince(since sim.Time) (n int) {
 	for _, m := range p.server.cluster.members {
 		if !m.IsLearner && (m.ID == p.server.id || p.activeSince(m.ID, since)) {

@@ -13,13 +13,14 @@ import (
 )
 
 // Models rafthttp's pipeline and snapshot sender (server/etcdserver/api/rafthttp: pipeline.go, snapshot_sender.go,
-// v3.6): what is posted to a peer, on a connection of its own. Leaves out: the pipeline's buffer of 64 messages (what
-// does not fit into its four connections is dropped, and raft is told).
+// v3.6), which post each message to a peer on a separate connection. Leaves out: the pipeline's 64-message buffer;
+// messages beyond its four connections are dropped and reported to raft.
 
-// connPerPipeline is how many messages the pipeline posts to a peer at once (rafthttp/pipeline.go, v3.6).
+// connPerPipeline is the number of messages that the pipeline posts to a peer concurrently (rafthttp/pipeline.go,
+// v3.6).
 const connPerPipeline = 4
 
-// postMessage sends a message without a stream.
+// postMessage sends a message through the pipeline, for use when there is no stream.
 func (p *peers) postMessage(x *peer, m *pb.Message) {
 	s := p.server
 	if x.posting >= connPerPipeline || len(x.urls) == 0 {
@@ -51,8 +52,9 @@ func (p *peers) takeMessage(c *hardware.Conn, post *messagePost) {
 	p.process(post.message)
 }
 
-// route returns the peer or the remote of an ID, nil if there is none. A remote is a sender that this member does not
-// know; it is answered by the pipeline (rafthttp/remote.go). That is how a member that has lost its data catches up.
+// route returns the peer or remote with the given ID, or nil if there is none. A remote is a sender that this member
+// does not know; replies to it go through the pipeline (rafthttp/remote.go). This is how a member that has lost its
+// data catches up.
 func (p *peers) route(id uint64) *peer {
 	if x := p.find(id); x != nil {
 		return x
@@ -65,13 +67,13 @@ func (p *peers) route(id uint64) *peer {
 	return nil
 }
 
-// post sends one request on a connection of its own and calls done with the answer, or with an error.
+// post sends one request on a new connection and calls done with the response or an error.
 func (p *peers) post(url string, msg any, done func(any, error)) {
 	s := p.server
 	postTo(s.process, url, s.config.Election+dialBase, msg, done)
 }
 
-// postTo dials, sends one message and waits for one answer, all within a time.
+// postTo dials url, sends one message and calls done with the response, or with an error if the timeout expires.
 func postTo(process *hardware.Process, url string, within time.Duration, msg any, done func(any, error)) {
 	var conn *hardware.Conn
 	answered := false
@@ -109,7 +111,7 @@ func postTo(process *hardware.Process, url string, within time.Duration, msg any
 	})
 }
 
-// postSnapshot sends a laggard the newest database: the one of this moment, whatever raft's message says.
+// postSnapshot sends the current database to a lagging peer, replacing the snapshot metadata in raft's message.
 func (p *peers) postSnapshot(x *peer, m *pb.Message) {
 	s := p.server
 	db := s.database()

@@ -12,13 +12,13 @@ import (
 	"ksim/sim"
 )
 
-// proposals are what the member has proposed to raft and waits for: etcd's wait.Wait with the time-outs of
-// processInternalRaftRequestOnce.
+// proposalTracker tracks the proposals that the member is waiting for. It corresponds to etcd's wait.Wait with the
+// timeouts of processInternalRaftRequestOnce.
 type proposals struct {
 	server   *Server
-	order    []pending   // by ID and deadline, which is the order of their starts; answered ones go when they are due
-	done     int         // how many of order are over, the first ones
-	noLeader []*proposal // not given to raft yet: node.Propose blocks while there is no leader
+	order    []pending   // proposals in start order, which is also ID and deadline order; completed ones are removed lazily
+	done     int         // number of leading entries in queue that have been removed
+	noLeader []*proposal // proposals not yet passed to raft, because node.Propose blocks while there is no leader
 	timer    sim.Timer
 	lastID   uint64
 	scratch  []byte // a buffer for encoding entries
@@ -27,22 +27,22 @@ type proposals struct {
 type proposal struct {
 	id    uint64
 	start sim.Time
-	data  []byte         // nil once given to raft
-	conf  *pb.ConfChange // instead of data
+	data  []byte         // the encoded request; nil once it has been passed to raft
+	conf  *pb.ConfChange // set instead of data for a configuration change
 	to    answerer
 }
 
-// pending is the place of a proposal in the order. It does not hold on to one that is answered.
+// proposalSlot is a proposal's entry in the queue. It drops its reference to the proposal on completion.
 type pending struct {
 	id       uint64
 	start    sim.Time
-	proposal *proposal // nil: answered
+	proposal *proposal // nil once the proposal has completed
 }
 
-// nobody waits for the outcome.
+// discardResponse is the responder for proposals whose result is not needed.
 var nobody = answerFunc(func(any, error) {})
 
-// nextID makes an ID as etcd's idutil does: the member, the time of its start, a counter.
+// nextID returns a request ID built from the member ID, a timestamp and a counter, like etcd's idutil.
 func (p *proposals) nextID() uint64 {
 	if p.lastID == 0 {
 		ms := uint64(p.server.process.Machine().Clock().Now().UnixMilli())
@@ -52,7 +52,7 @@ func (p *proposals) nextID() uint64 {
 	return p.lastID
 }
 
-// propose has a request committed and applied; to is answered once, with its response or error.
+// propose submits a request to raft. The responder is called once with the response or an error.
 func (s *Server) propose(request any, to answerer) {
 	if s.committed > s.applied+maxApplyGap {
 		to.answer(nil, ErrTooManyRequests)
@@ -66,7 +66,7 @@ func (s *Server) propose(request any, to answerer) {
 	}
 	var x *proposal
 	if call, ok := to.(*serverCall); ok {
-		x = &call.writes // a call proposes once
+		x = &call.writes // a call makes at most one proposal, so use its embedded storage
 	} else {
 		x = new(proposal)
 	}
@@ -74,14 +74,14 @@ func (s *Server) propose(request any, to answerer) {
 	s.proposals.add(x)
 }
 
-// encode encodes a proposal into memory of its own. Entries must not share an allocation: a stored value points into
-// its entry, so one object that nobody changes would keep all its neighbours.
+// encode encodes a proposal into its own allocation. Entries must not share one, because a stored value points into its
+// entry, and a single long-lived object would keep all of its neighbors alive.
 func (p *proposals) encode(id uint64, request any) (data []byte, size int) {
 	p.scratch, size = encodeProposal(p.scratch[:0], id, request)
 	return bytes.Clone(p.scratch), size
 }
 
-// proposeConfChange has a change of the membership committed and applied.
+// proposeConfChange submits a membership change to raft.
 func (s *Server) proposeConfChange(cc *pb.ConfChange, to answerer) {
 	id := s.proposals.nextID()
 	cc.Id = new(id)
@@ -91,7 +91,7 @@ func (s *Server) proposeConfChange(cc *pb.ConfChange, to answerer) {
 func (p *proposals) add(x *proposal) {
 	s := p.server
 	x.start = s.kernel.Now()
-	if n := len(p.order); n == cap(p.order) && 2*p.done > n { // the memory of those that are done serves again
+	if n := len(p.order); n == cap(p.order) && 2*p.done > n { // reuse the space of removed entries
 		p.order, p.done = append(p.order[:0], p.order[p.done:]...), 0
 	}
 	p.order = append(p.order, pending{x.id, x.start, x})
@@ -105,7 +105,7 @@ func (p *proposals) add(x *proposal) {
 	p.give(x)
 }
 
-// give hands a proposal to raft.
+// submit passes a proposal to raft.
 func (p *proposals) give(x *proposal) {
 	s := p.server
 	if !s.isLeader() && s.kernel.Broken("forwarding") {
@@ -125,7 +125,7 @@ func (p *proposals) give(x *proposal) {
 	s.advance()
 }
 
-// release hands over what waited for a leader.
+// submitWaiting submits the proposals that were waiting for a leader.
 func (p *proposals) release() {
 	blocked := p.noLeader
 	p.noLeader = nil
@@ -145,15 +145,16 @@ func (p *proposals) release() {
 	})
 }
 
-// waits reports whether somebody waits for the proposal.
+// isPending reports whether a caller on this member is still waiting for the proposal.
 func (p *proposals) waits(id uint64) bool {
 	place := p.find(id)
 	return place != nil && place.proposal != nil
 }
 
-// find returns the place of a proposal, nil if it is not this member's or its time is over. The IDs of a member grow.
+// find returns a proposal's slot, or nil if it belongs to another member or has been removed. It relies on a member's
+// IDs being increasing.
 func (p *proposals) find(id uint64) *pending {
-	if id>>48 != p.lastID>>48 { // another member's, most often
+	if id>>48 != p.lastID>>48 { // common case: the proposal belongs to another member
 		return nil
 	}
 	order := p.order[p.done:]
@@ -167,7 +168,7 @@ func (p *proposals) find(id uint64) *pending {
 	return &order[i]
 }
 
-// finish answers who waits for the proposal, if anybody.
+// finish delivers the result to the proposal's responder, if it is still pending.
 func (p *proposals) finish(id uint64, o outcome) {
 	place := p.find(id)
 	if place == nil || place.proposal == nil {
@@ -178,7 +179,7 @@ func (p *proposals) finish(id uint64, o outcome) {
 	to.answer(o.response, o.err)
 }
 
-// Run ends what has waited too long.
+// Run fails the proposals that have timed out.
 func (p *proposals) Run() {
 	s := p.server
 	for p.done < len(p.order) {
@@ -196,9 +197,9 @@ func (p *proposals) Run() {
 	}
 }
 
-// timeoutError words why a proposal was not applied in time (parseProposeCtxErr, v3.6).
+// timeoutError returns the error for a proposal that was not applied in time (parseProposeCtxErr, v3.6).
 func (s *Server) timeoutError(x *proposal) error {
-	if x.data != nil || x.conf != nil { // it never got past node.Propose
+	if x.data != nil || x.conf != nil { // the proposal never got past node.Propose
 		return ErrDeadline
 	}
 	if s.electedAt > 0 {
@@ -221,26 +222,28 @@ func (s *Server) timeoutError(x *proposal) error {
 	return ErrTimeout
 }
 
-// readLoop is etcd's linearizableReadLoop: one ReadIndex at a time serves all reads that wait for it.
+// readLoop corresponds to etcd's linearizableReadLoop. It runs one ReadIndex round at a time, which serves all reads
+// waiting for it.
 type readLoop struct {
 	server  *Server
-	next    []reader // wait for the next round
-	current []reader // wait for this one
-	spare   []reader // the memory of a list that is not used now
-	id      uint64   // of this round; 0: none
-	index   uint64   // to be applied; 0: not known yet
+	next    []reader // reads waiting for the next round
+	current []reader // reads waiting for the current round
+	spare   []reader // an unused slice, kept for reuse
+	id      uint64   // request ID of the current round; 0 if there is none
+	index   uint64   // the index that must be applied before reading; 0 if not known yet
 	started sim.Time
 	timer   sim.Timer
 }
 
-// reader is told when the member has applied everything that was committed when it asked, or why it cannot know.
+// readWaiter is notified once the member has applied everything that was committed when the read started, or with an
+// error if that cannot be confirmed.
 type reader interface{ caughtUp(err error) }
 
 type readerFunc func(error)
 
 func (fn readerFunc) caughtUp(err error) { fn(err) }
 
-// linearizable tells who when the member has applied everything that is committed now.
+// enqueue notifies waiter once the member has applied everything that is committed now.
 func (r *readLoop) linearizable(who reader) {
 	if r.server.kernel.Broken("linearizable read") {
 		who.caughtUp(nil)
@@ -267,7 +270,7 @@ func (r *readLoop) ask() {
 	s.advance()
 }
 
-// Run asks again, or gives up.
+// Run retries the ReadIndex request, or fails the round once the request timeout has expired.
 func (r *readLoop) Run() {
 	s := r.server
 	if r.id == 0 || r.index != 0 {
@@ -288,17 +291,17 @@ func (r *readLoop) Run() {
 	r.ask()
 }
 
-// answer takes what raft has found out.
+// onReadState handles raft's response to a ReadIndex request.
 func (r *readLoop) answer(state etcdraft.ReadState) {
 	if r.id == 0 || len(state.RequestCtx) != 8 || binary.BigEndian.Uint64(state.RequestCtx) != r.id || r.index != 0 {
-		return // of a round that was given up
+		return // the response belongs to an abandoned round
 	}
 	r.index = max(state.Index, 1)
 	r.timer.Stop()
 	r.applied()
 }
 
-// applied looks whether the round's index has been applied.
+// checkApplied finishes the current round if its read index has been applied.
 func (r *readLoop) applied() {
 	if r.id != 0 && r.index != 0 && (r.server.applied >= r.index || r.server.kernel.Broken("read after apply")) {
 		r.end(nil)
@@ -342,7 +345,7 @@ func (r *readLoop) end(err error) {
 	}
 }
 
-// retryUntil calls try now and again until it reports success, gaveUp at the deadline otherwise.
+// retryUntil calls try at the given interval until it returns true. If the deadline passes first, it calls gaveUp.
 func (s *Server) retryUntil(deadline sim.Time, every time.Duration, try func() bool, gaveUp func()) {
 	if try() {
 		return

@@ -7,35 +7,37 @@ import (
 	"ksim/sim"
 )
 
-// rest is a member's ticker, and what it remembers of it while it does without. While nothing happens each heartbeat
-// is answered and no tick leads to anything. So a leader that finds everybody well has all members rest: they do not
-// tick until something happens (hardware.Datacenter.Rest), and go on as if they had. Writes and reads go their way
-// meanwhile.
+// quiescence holds a member's tick timer and the state needed to suspend it. In an idle cluster every heartbeat is
+// answered and ticks have no effect, so a leader with healthy followers tells all members to quiesce. They stop ticking
+// until something changes (see hardware.Datacenter.Quiesce), and then resume as if they had never stopped. Reads and
+// writes continue in the meantime.
 type rest struct {
 	server  *Server
 	timer   sim.Timer
-	ticked  sim.Time // when the ticker last ran
-	begun   sim.Time // when a follower last heard a heartbeat
+	ticked  sim.Time // time of the most recent tick
+	begun   sim.Time // when ticking stopped, which for a follower is the time of its last heartbeat
 	resting bool
 	ended   sim.Time
 }
 
-// leaderRests tells a follower that the heartbeats from here on are not sent.
+// quiesceNotice tells a follower that the leader will skip its heartbeats from now on.
 type leaderRests struct{}
 
 const (
-	// restEvery is after how many ticks a leader looks whether all may rest. chosen.
+	// quiesceCheckTicks is the number of ticks between a leader's attempts to quiesce the cluster. The value is
+	// arbitrary.
 	restEvery = 16
-	// patient is the election timeout from which on followers do not lose a leader by chance: etcd's advice is ten times
-	// what a message takes (tuning guide, v3.6), here ten times the most that one takes where checkers rest.
+	// minQuiesceElectionTimeout is the shortest election timeout at which followers cannot lose their leader by chance.
+	// etcd recommends ten times the message latency (tuning guide, v3.6); this is ten times the highest latency at which
+	// checkers may quiesce.
 	patient = 500 * time.Millisecond
 )
 
-// propose has all members rest if they are all connected: after a while without events each has all that it needs.
+// tryQuiesceAll quiesces all members if they are all connected. After an idle period, every follower has caught up.
 func (r *rest) propose() {
 	s := r.server
 	if s.config.Election < patient || slices.ContainsFunc(s.peers.order, func(x *peer) bool {
-		return x.since < 0 || s.peers.clockDrift(x).Abs() > time.Second // one of the two logs it again and again
+		return x.since < 0 || s.peers.clockDrift(x).Abs() > time.Second // with clock drift, one of the two members must keep logging warnings
 	}) {
 		return
 	}
@@ -46,7 +48,7 @@ func (r *rest) propose() {
 	}
 }
 
-// begin stops the ticker, unless something has happened lately.
+// tryQuiesce stops the tick timer unless something has changed recently. It reports whether it did.
 func (r *rest) begin() bool {
 	if r.resting || !r.server.process.Machine().Datacenter().Rest(r) {
 		return false
@@ -56,7 +58,7 @@ func (r *rest) begin() bool {
 	return true
 }
 
-// Resume has the member tick again, in its rhythm, and remember what it would have heard.
+// Resume restarts ticking on the original schedule and accounts for the skipped ticks and heartbeats.
 func (r *rest) Resume() {
 	s, now, period := r.server, r.server.kernel.Now(), r.server.config.Heartbeat
 	r.resting, r.ended = false, now

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// After a rest, what happens to a group has the same consequences at the same times as in one that has never rested.
+// A fault has the same effects, at the same times, on a cluster that has quiesced as on one that never did.
 func TestMembersThatRestedGoOnAsIfTheyHadNot(t *testing.T) {
 	const rested = 30 * time.Second
 	after := func(i int, stirred bool, happens func(g *group, leader int)) (events []string, steps uint64) {
@@ -60,12 +60,12 @@ func TestMembersThatRestedGoOnAsIfTheyHadNot(t *testing.T) {
 	}
 }
 
-// wakened counts how often something has happened.
+// wakeCounter is a hardware.Checker that counts how often it is resumed.
 type wakened struct{ times int }
 
 func (w *wakened) Resume() { w.times++ }
 
-// What members do among themselves and to themselves wakes those that check whether they work.
+// Internal state changes of etcd members wake quiesced health checkers.
 func TestWhatChangesAMemberWakesWhoeverChecksIt(t *testing.T) {
 	asked := func(request any) func(g *group, c *Client) {
 		return func(g *group, c *Client) {
@@ -97,7 +97,8 @@ func TestWhatChangesAMemberWakesWhoeverChecksIt(t *testing.T) {
 	}
 }
 
-// Members tick on where one of them is not well or may lose its leader by chance, and where none has a leader.
+// Members keep ticking if one of them is unhealthy, if the election timeout is short enough to lose the leader by
+// chance, or if there is no leader.
 func TestMembersRestOnlyWhereAllAreWell(t *testing.T) {
 	steps := func(g *group) uint64 {
 		g.run(20 * time.Second)
@@ -113,8 +114,7 @@ func TestMembersRestOnlyWhereAllAreWell(t *testing.T) {
 	require.Greater(t, steps(g), uint64(2000))
 }
 
-// Streams on which nothing was sent while all rested are not taken for dead, whichever tick it is after which a member
-// looks at them.
+// Peer streams that were idle while the cluster was quiesced do not time out afterward, whichever tick checks them.
 func TestStreamsSurviveARest(t *testing.T) {
 	for i := range 16 {
 		g := newGroup(t, 1, 3)

@@ -15,32 +15,32 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// RestoreConfig is what etcdutl snapshot restore is told; names are those of its flags.
+// RestoreConfig holds the options of etcdutl snapshot restore. The fields are named after its flags.
 type RestoreConfig struct {
 	Name                string
-	DataDir             string // must be empty, or not there
-	WALDir              string // "": in the data directory
+	DataDir             string // must be empty or not exist
+	WALDir              string // "" puts the WAL in the data directory
 	InitialCluster      string
 	InitialClusterToken string
 	AdvertisePeerURLs   []string
 	SkipHashCheck       bool
 	BumpRevision        int64
 	MarkCompacted       bool
-	Dir                 string // that relative names start from: the shell's
+	Dir                 string // the working directory, against which relative paths are resolved
 }
 
-// ErrNoHash is what a restore says of a file that was not saved by etcdctl.
+// ErrNoHash is returned when restoring a file that was not saved by etcdctl snapshot save.
 var ErrNoHash = errors.New("snapshot missing hash but --skip-hash-check=false")
 
-// Restoration is a restore whose flags are right.
+// Restorer is a snapshot restore whose flags have been validated.
 type Restoration struct {
 	config  RestoreConfig
 	disk    *hardware.Disk
 	cluster *membership
-	target  *Config // where the files go
+	target  *Config // determines the paths of the restored files
 }
 
-// PrepareRestore checks what can be checked before the snapshot is opened. Errors are etcdutl's.
+// PrepareRestore performs the validation that does not need the snapshot file. Errors match those of etcdutl.
 //
 // Models etcdutl snapshot restore (etcdutl/snapshot/v3_snapshot.go, v3.6).
 func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restoration, error) {
@@ -78,15 +78,15 @@ func CheckInitialCluster(name, initialCluster string, peerURLs []string) error {
 	return s.verifyInitial(initial)
 }
 
-// Run writes a data directory from a saved snapshot: all keys with their revisions, a new membership, new IDs. It is
-// offline: the disk is all that it touches. Errors are etcdutl's.
+// Run writes a data directory from a saved snapshot, with all keys and revisions, a new membership and new IDs. It
+// works offline and touches only the disk. Errors match those of etcdutl.
 func (r *Restoration) Run(file *Database) error {
 	switch {
 	case r.config.SkipHashCheck:
 	case !file.hashed:
 		return ErrNoHash
 	case file.damaged:
-		saved, found := sha256.Sum256([]byte{0}), sha256.Sum256([]byte{1}) // of bytes that are not there to be hashed
+		saved, found := sha256.Sum256([]byte{0}), sha256.Sum256([]byte{1}) // placeholder hashes, since the simulated file has no real bytes
 		return fmt.Errorf("expected sha256 %v, got %v", saved[:], found[:])
 	}
 	for _, m := range r.cluster.members {
@@ -102,14 +102,14 @@ func (r *Restoration) Run(file *Database) error {
 	return nil
 }
 
-// ClusterID returns the ID of the cluster that is made.
+// ClusterID returns the ID of the restored cluster.
 func (r *Restoration) ClusterID() uint64 { return r.cluster.id }
 
-// Members returns the members that it begins with.
+// Members returns the initial members of the restored cluster.
 func (r *Restoration) Members() []Member { return r.cluster.list() }
 
-// NewDatabase makes the database of a member of a simulation that holds these keys, each with a revision of its own.
-// The keys and values must never change. version is that of etcd.
+// NewDatabase returns a database that holds the given keys, each written at its own revision. The keys and values must
+// not be modified afterward. version is the etcd version.
 func NewDatabase(k *sim.Kernel, version string, content iter.Seq2[string, []byte]) *Database {
 	store := mvcc.NewSharing(versionsOf(k))
 	for key, value := range content {
@@ -120,15 +120,16 @@ func NewDatabase(k *sim.Kernel, version string, content iter.Seq2[string, []byte
 	return &Database{store: store.Snapshot(), cluster: newMembership(), confState: &pb.ConfState{}, version: version}
 }
 
-// Joined is a member of a cluster that has grown from its first member.
+// JoinedMember describes a member of a cluster that was grown from a single member.
 type Joined struct {
 	Disk    *hardware.Disk
-	Command []string // its flags
+	Command []string // the member's etcd flags
 }
 
-// WriteJoined writes the data directories that a cluster has after its first member has started alone and the others
-// were added, at that time. The cluster has the ID that the first member makes of its own flags, and makes again if it
-// loses its data; the IDs of the others come from the time. It writes nothing if etcd would refuse the flags.
+// WriteJoinedCluster writes the data directories of a cluster whose first member started alone and whose other members
+// were added at the given time. The cluster ID derives from the first member's flags, so that member recreates the same
+// ID if it loses its data. The other members' IDs derive from the time. Nothing is written if etcd would reject the
+// flags.
 func WriteJoined(k *sim.Kernel, version string, at time.Time, members []Joined) {
 	var cluster *membership
 	var configs []*Config
@@ -147,10 +148,10 @@ func WriteJoined(k *sim.Kernel, version string, at time.Time, members []Joined) 
 		configs = append(configs, c)
 	}
 	db := NewDatabase(k, version, func(func(string, []byte) bool) {}).restored(cluster, 0, false)
-	db.term = 2 // in which the first member has elected itself
+	db.term = 2 // the term in which the first member elected itself
 	for i, c := range configs {
 		disk := members[i].Disk
-		_ = disk.WriteSync(c.dbPath(), db) // on a full disk the member says so when it starts
+		_ = disk.WriteSync(c.dbPath(), db) // a full disk is reported when the member starts
 		wal := &writeAheadLog{log: disk.OpenLog(c.walPath())}
 		wal.rewrite(&walMetadata{cluster.byName(c.Name).ID, cluster.id}, nil, newHardState(db.term, 0, db.index))
 	}

@@ -10,8 +10,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// A snapshot is saved from one member and restored on all: later keys are gone, deleted ones are back, the revision
-// goes on from the snapshot's, the IDs are new with a new token and the old ones with the old.
+// A snapshot is saved from one member and restored on all of them. Later keys disappear, deleted keys return, and the
+// revision continues from the snapshot's. The IDs change with a new cluster token and stay the same with the old one.
 func TestSnapshotIsRestoredAsANewCluster(t *testing.T) {
 	g := newGroup(t, 40, 3)
 	g.run(5 * time.Second)
@@ -63,8 +63,8 @@ func TestSnapshotIsRestoredAsANewCluster(t *testing.T) {
 	assert.Equal(t, old, same.id, "the same token and URLs give the same IDs")
 }
 
-// One member survives of three; started once with --force-new-cluster it is a cluster of its own with all that was
-// committed.
+// When the sole survivor of three members is started with --force-new-cluster, it becomes a one-member cluster with all
+// committed data.
 func TestForceNewCluster(t *testing.T) {
 	g := newGroup(t, 41, 3)
 	g.run(5 * time.Second)
@@ -91,7 +91,7 @@ func TestLearnerIsPromoted(t *testing.T) {
 	g := newGroup(t, 42, 3)
 	g.run(10 * time.Second)
 	g.addMachine("m4")
-	c := g.client(g.machines[(g.leader()+1)%3].Name) // the request goes on to the leader
+	c := g.client(g.machines[(g.leader()+1)%3].Name) // the follower forwards the request to the leader
 	g.run(time.Second)
 	r, err := g.ask(c, &MemberAddRequest{PeerURLs: []string{"https://m4:2380"}, IsLearner: true}, time.Second)
 	require.NoError(t, err)
@@ -109,7 +109,7 @@ func TestLearnerIsPromoted(t *testing.T) {
 	g.run(time.Second)
 	assert.Equal(t, "follower", g.server(3).Role())
 	assert.NoError(t, g.put(l, "a", "b"))
-	for i := range 4 { // a member that is removed ends
+	for i := range 4 { // a removed member exits
 		if g.server(i).Role() == "follower" && i != 3 {
 			_, err = g.ask(l, &MemberRemoveRequest{ID: g.server(i).MemberID()}, 5*time.Second)
 			assert.Equal(t, error(ErrUnhealthy), err, "m4 has not been connected for 5 s")

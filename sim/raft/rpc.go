@@ -8,35 +8,35 @@ import (
 	"ksim/sim/hardware"
 )
 
-// serving is the client port.
+// clientServer serves a member's client port.
 //
-// Models etcd's gRPC front (server/embed/serve.go, etcdserver/api/v3rpc and v3_server.go, v3.6). The port is open
-// from the start, but nothing is answered on it before the member has published itself; then the connection's first
-// frame, HTTP/2's settings, is sent, for which clients wait.
+// Models etcd's gRPC server (server/embed/serve.go, etcdserver/api/v3rpc and v3_server.go, v3.6). The port is open from
+// the start, but nothing is served until the member has published its attributes. It then sends the HTTP/2 settings
+// frame that clients are waiting for.
 type serving struct {
 	server    *Server
-	ready     bool // published
+	ready     bool // the member has published its attributes
 	draining  bool
 	listeners []*hardware.Listener
 	metrics   []*hardware.Server
 	conns     []*clientConn
-	stopped   func() // called when the last call has ended, while draining
+	stopped   func() // while draining, called when the last call has finished
 	settings  *settings
 
 	calls    sim.Spares[serverCall]
 	messages sim.Spares[watchAnswer]
 }
 
-// clientConn is a client's connection, at the member.
+// clientConn is the member's end of a client connection.
 type clientConn struct {
 	serving  *serving
 	conn     *hardware.Conn
 	calls    []*serverCall
-	metadata Metadata // applies to the requests that follow
+	metadata Metadata // metadata for subsequent requests
 	closed   bool
 }
 
-// serverCall is a request under way.
+// serverCall is a request in flight on the member.
 type serverCall struct {
 	conn     *clientConn
 	id       uint64
@@ -46,10 +46,10 @@ type serverCall struct {
 	watch    *watchStream
 	done     bool
 	reply    serverAnswer
-	writes   proposal // what the request proposes, if it does
+	writes   proposal // storage for the request's raft proposal, if it makes one
 }
 
-// answerer is who waits for the outcome of a request: a call, or whoever wants to know.
+// responder receives the result of a request. It is implemented by serverCall and responderFunc.
 type answerer interface {
 	answer(response any, err error)
 }
@@ -58,17 +58,17 @@ type answerFunc func(response any, err error)
 
 func (fn answerFunc) answer(response any, err error) { fn(response, err) }
 
-// Frames between client and member.
+// The frames exchanged between a client and a member.
 type (
-	// settings say that the member serves.
+	// settingsFrame tells a client that the member is serving.
 	settings struct {
 		security
 		version         string
 		maxRequestBytes int
 	}
 	clientHello   struct{} // sent by clients with credentials
-	notGRPC       struct{} // the answer of a port that is no client port
-	goAway        struct{} // send no new requests on this connection
+	notGRPC       struct{} // the response from a port that is not a client port
+	goAway        struct{} // tells the client to send no new requests on this connection
 	clientPing    struct{}
 	clientPong    struct{}
 	clientRequest struct {
@@ -80,16 +80,16 @@ type (
 		id       uint64
 		response any
 		err      error
-		more     bool // a stream: this is not the end
+		more     bool // this is a stream message, and more will follow
 		of       answered
 	}
-	// watchAnswer is a message of a watch, in one piece of memory.
+	// watchMessage combines a serverResponse and its WatchResponse in one allocation.
 	watchAnswer struct {
 		serverAnswer
 		watch   WatchResponse
 		serving *serving
 	}
-	// answered has the memory of an answer, which serves again when the client has taken in what it says.
+	// recyclable is the owner of a response's memory, which is reused once the client has processed the response.
 	answered interface{ taken() }
 )
 
@@ -113,7 +113,7 @@ func (v *serving) accept(c *hardware.Conn) {
 	}
 }
 
-// open lets clients in.
+// open starts serving clients.
 func (v *serving) open() {
 	s := v.server
 	v.ready, v.settings = true, &settings{s.readSecurity(), s.config.Version, s.config.MaxRequestBytes}
@@ -122,8 +122,8 @@ func (v *serving) open() {
 	}
 }
 
-// drain is gRPC's GracefulStop: no new connections or requests; then is called when all requests are answered, or
-// limit has passed.
+// drain works like gRPC's GracefulStop. It refuses new connections and requests, and calls then once all requests have
+// finished or the request timeout has passed.
 func (v *serving) drain(then func()) {
 	s := v.server
 	v.draining = true
@@ -220,12 +220,12 @@ func (c *serverCall) abandon() {
 	if c.watch != nil {
 		c.watch.close()
 	}
-	if c.writes.data != nil { // node.Propose still waits for a leader, and ends with the client's context
+	if c.writes.data != nil { // node.Propose is still waiting for a leader, and is canceled with the client's context
 		c.conn.serving.server.proposals.finish(c.writes.id, outcome{nil, ErrCanceled})
 	}
 }
 
-// answer ends the call.
+// respond sends the final response and ends the call.
 func (c *serverCall) answer(response any, err error) {
 	if c.done {
 		return
@@ -237,14 +237,14 @@ func (c *serverCall) answer(response any, err error) {
 	}
 	c.conn.drop(c)
 	c.reply = serverAnswer{id: c.id, response: response, err: err}
-	if _, ok := c.request.(*TxnRequest); ok && err == nil { // nobody else knows of it any more
+	if _, ok := c.request.(*TxnRequest); ok && err == nil { // nothing else refers to the call, so it can be recycled
 		c.reply.of = c
 	}
 	c.conn.conn.Send(&c.reply)
 	c.conn.serving.maybeStopped()
 }
 
-// stream sends one message of a stream.
+// stream sends one watch response on the call's stream.
 func (c *serverCall) stream(response WatchResponse) {
 	if !c.done {
 		v := c.conn.serving
@@ -255,7 +255,7 @@ func (c *serverCall) stream(response WatchResponse) {
 	}
 }
 
-// dispatch serves a request.
+// dispatch validates a request and routes it to its handler.
 func (s *Server) dispatch(call *serverCall, request any) {
 	if err := checkRequest(request, s.config.MaxTxnOps); err != nil {
 		call.answer(nil, err)
@@ -307,13 +307,13 @@ func (s *Server) dispatch(call *serverCall, request any) {
 	}
 }
 
-// requiresLeader reports whether the client has asked with clientv3.WithRequireLeader.
+// requiresLeader reports whether the client used clientv3.WithRequireLeader.
 func (c *serverCall) requiresLeader() bool {
 	r, watches := c.request.(*WatchRequest)
 	return watches && r.RequireLeader || c.metadata.RequireLeader
 }
 
-// servedByLearner reports whether a learner, too, answers the request (isRPCSupportedForLearner).
+// servedByLearner reports whether a learner can serve the request (isRPCSupportedForLearner).
 func servedByLearner(request any) bool {
 	switch r := request.(type) {
 	case *RangeRequest:
@@ -329,7 +329,8 @@ func (s *Server) isLearner() bool {
 	return m != nil && m.IsLearner
 }
 
-// read answers from the member's own state, first waiting until that is as new as the cluster's unless serializable.
+// read serves a read from the local store. Unless the read is serializable, it first waits for the member to catch up
+// with the cluster.
 func (s *Server) read(call *serverCall, serializable bool) {
 	if serializable {
 		call.read()
@@ -338,7 +339,7 @@ func (s *Server) read(call *serverCall, serializable bool) {
 	s.reads.linearizable(call)
 }
 
-// caughtUp has a linearizable read answered.
+// onReadReady serves a linearizable read once the member has caught up.
 func (c *serverCall) caughtUp(err error) {
 	switch {
 	case err != nil:
@@ -348,7 +349,7 @@ func (c *serverCall) caughtUp(err error) {
 	}
 }
 
-// read answers a range, or a transaction that only reads, from the store as it is now.
+// read serves a range or read-only transaction from the store's current state.
 func (c *serverCall) read() {
 	s := c.conn.serving.server
 	if s.blocked { // the database is being committed or defragmented
@@ -372,7 +373,7 @@ func (c *serverCall) readNow() {
 	c.answer(response, err)
 }
 
-// write proposes what makes the database grow, unless it is full (quotaKVServer).
+// write proposes a request that grows the database, unless that would exceed the quota (quotaKVServer).
 func (s *Server) write(call *serverCall, request any, cost int64) {
 	if cost > 0 && s.overQuota(cost) {
 		s.kernel.Because(s.alarmed)

@@ -7,31 +7,30 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models transport security as clients of etcd meet it (crypto/tls under gRPC, go1.26): issuers of certificates, and
-// the errors of failed connections. Leaves out: names in certificates, expiry, revocation, and all of it between
-// members.
+// Models TLS as etcd clients experience it (crypto/tls under gRPC, go1.26): certificate issuers and the errors of
+// failed connections. Leaves out: host names in certificates, expiry, revocation, and TLS between members.
 
-// Credentials are what a client shows and whom it trusts.
+// Credentials describes a client's certificate and the CA that it trusts.
 type Credentials struct {
-	TLS        bool   // it speaks TLS: its first endpoint is https, or it has any certificate and no scheme forbids it
-	CA         string // who it trusts to have signed a server's certificate; "": nobody that signs etcd's
+	TLS        bool   // the client uses TLS: its first endpoint is https, or it has a certificate and no scheme rules TLS out
+	CA         string // the CA trusted for server certificates; "" if it trusts none that signs etcd's
 	SkipVerify bool
-	SignedBy   string // who signed the client's own certificate; "": it shows none
+	SignedBy   string // the issuer of the client certificate; "" if there is none
 }
 
-// AnyAuthority, as CA or SignedBy, is that of the member that is asked, whichever that is: the client gets new
-// certificates whenever there is a new authority.
+// AnyAuthority, used as CA or SignedBy, matches the CA of any member. It represents a client whose certificates are
+// reissued whenever the CA changes.
 const AnyAuthority = "*"
 
-// security is how a member guards its client port.
+// tlsSettings is the TLS configuration of a member's client port.
 type security struct {
 	tls      bool
-	signedBy string // who signed its certificate; "": there is no file to know it from, and nothing is checked
-	subject  string // of its certificate, which a client may trust in place of the authority
-	clientCA string // who must have signed a client's; "": clients need none
+	signedBy string // issuer of the server certificate; "" if there is no certificate file, which disables all checks
+	subject  string // subject of the server certificate, which a client may trust directly instead of the CA
+	clientCA string // the CA required for client certificates; "" if none is required
 }
 
-// readSecurity reads the files that the member's flags name.
+// readTLSSettings reads the certificate files named by the member's flags.
 func (s *Server) readSecurity() security {
 	c := s.config
 	guard := security{tls: len(c.ListenClientURLs) > 0 && strings.HasPrefix(c.ListenClientURLs[0], "https://"),
@@ -51,7 +50,7 @@ func (s *Server) certificate(path string) hardware.Certificate {
 	return certificate
 }
 
-// What a connection fails with, as gRPC words it.
+// Connection errors, with gRPC's texts.
 var (
 	errPlainToTLS = errors.New("error reading server preface: connection reset by peer")
 	errTLSToPlain = errors.New("transport: authentication handshake failed: tls: first record does not look like a " +
@@ -64,10 +63,10 @@ var (
 	errBadClientAuthority = errors.New("error reading server preface: remote error: tls: unknown certificate authority")
 )
 
-// admits returns why a client's connection fails, nil if it does not.
+// checkHandshake returns the error with which a client's connection fails, or nil if it succeeds.
 func (g security) admits(c *Credentials) error {
 	switch {
-	case c == nil: // a client whose certificates are not modelled
+	case c == nil: // a client whose certificates are not modeled
 		return nil
 	case !c.TLS && g.tls:
 		return errPlainToTLS

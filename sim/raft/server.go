@@ -14,17 +14,17 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// Server is a running member.
+// Server is a running etcd member.
 //
-// Models etcd's EtcdServer and raftNode (server/etcdserver/server.go and raft.go, v3.6): the raft loop, which
-// persists, sends and applies. Leaves out: the v2 store, downgrades, corruption checks; applying
-// takes no time, except while the database is committed or defragmented.
+// Models etcd's EtcdServer and raftNode (server/etcdserver/server.go and raft.go, v3.6): the raft loop that persists,
+// sends and applies entries. Leaves out: the v2 store, downgrades and corruption checks. Applying takes no time, except
+// while the database is being committed or defragmented.
 type Server struct {
 	process *hardware.Process
 	scope   *sim.Scope
 	kernel  *sim.Kernel
 	config  *Config
-	livez   bool // the release has /livez and /readyz
+	livez   bool // the etcd version has /livez and /readyz
 	log     *memberLog
 	id      uint64
 	cluster *membership
@@ -35,16 +35,16 @@ type Server struct {
 	wal       *writeAheadLog
 	peers     peers
 
-	// The raft loop.
-	busy         bool // a Ready is being persisted: no other is taken, ticks wait
+	// State of the raft loop.
+	busy         bool // a Ready is being persisted; further Readys and ticks must wait
 	handling     bool // a Ready is being handled right now
-	late         bool // a tick came while busy (the ticker's channel holds one)
+	late         bool // a tick arrived while persisting (a real ticker's channel buffers one)
 	tickedAt     sim.Time
 	rest         rest
-	syncing      sim.Time       // when the sync that is under way, or was, began
-	ready        etcdraft.Ready // that is handled, or being persisted
+	syncing      sim.Time       // when the current or most recent WAL sync started
+	ready        etcdraft.Ready // the Ready that is being handled or persisted
 	onSynced     func()
-	acknowledged map[uint64]uint64 // for heldByAll
+	acknowledged map[uint64]uint64 // last acknowledged index per follower; see minAckedIndex
 	role         etcdraft.StateType
 	lead         uint64
 	term         uint64
@@ -52,22 +52,22 @@ type Server struct {
 	ticked       int
 	stopping     bool
 
-	// The state machine.
+	// State of the replicated state machine.
 	entries    *entries
 	store      *mvcc.Store
-	batch      int64  // the commit that is next, see commitDue
-	path       []bool // memory of a transaction's path
+	batch      int64  // number of the current batch interval; see commitIfDue
+	path       []bool // scratch buffer for comparePath
 	applied    uint64
-	appliedAt  uint64 // term of the applied entry
+	appliedAt  uint64 // term of the last applied entry
 	confState  *pb.ConfState
 	alarms     []AlarmMember
-	alarmed    sim.EventID // what led to the last of them
-	unapplied  []*pb.Entry // committed, but applying is blocked
+	alarmed    sim.EventID // the trace event that caused the most recent alarm
+	unapplied  []*pb.Entry // committed entries waiting for the database to be unblocked
 	blocked    bool        // the database is being committed or defragmented
 	backend    backend
 	snapshotAt uint64    // applied index of the newest snapshot on disk
 	saving     bool      // a snapshot is being written
-	incoming   *Database // that came with a MsgSnap, until raft hands its snapshot out
+	incoming   *Database // the database received with a MsgSnap, kept until raft returns the snapshot in a Ready
 
 	proposals  proposals
 	reads      readLoop
@@ -75,17 +75,17 @@ type Server struct {
 	watches    watchServer
 	serving    serving
 	electedAt  sim.Time    // when this member was last elected
-	heardAt    sim.Time    // when the leader was last heard
-	stands     sim.Time    // when the member stands for election; for observers
-	leaderless sim.EventID // the event of having lost the leader
+	heardAt    sim.Time    // when the last message from the leader arrived
+	stands     sim.Time    // when the member will campaign; for observers
+	leaderless sim.EventID // the trace event for losing the leader
 	quorumLost bool
 	started    sim.Time
-	birth      sim.EventID // the event of that
-	joined     bool        // started without data, in an existing cluster
-	newTerms   int         // leader changes seen, for observers
+	birth      sim.EventID // the trace event for the member's start
+	joined     bool        // the member started without data and joined an existing cluster
+	newTerms   int         // number of leader changes seen, for observers
 }
 
-// Run is the tick; the member schedules itself.
+// Run performs one raft tick and schedules the next.
 func (s *Server) Run() {
 	s.rest.ticked = s.kernel.Now()
 	s.rest.timer = s.scope.AfterRun(s.config.Heartbeat, "raft tick", s)
@@ -117,17 +117,18 @@ func (s *Server) tick() {
 	s.lookAtTimer()
 }
 
-// step gives raft a message.
+// step passes a message to raft.
 func (s *Server) step(m *pb.Message) {
 	defer s.catch()
 	if m.GetType() == pb.MsgAppResp && s.kernel.Broken("majority") {
 		m.Index = new(s.heldByAll(m))
 	}
-	_ = s.node.Step(m) // what raft refuses (messages of strangers) is dropped, as etcd does
+	_ = s.node.Step(m) // as in etcd, messages that raft rejects, such as those from unknown peers, are dropped
 	s.advance()
 }
 
-// heldByAll returns up to where all followers have the log, after the answer of one of them.
+// minAckedIndex records one follower's acknowledgment and returns the highest index that all followers have
+// acknowledged.
 func (s *Server) heldByAll(m *pb.Message) uint64 {
 	if s.acknowledged == nil {
 		s.acknowledged = map[uint64]uint64{}
@@ -142,7 +143,7 @@ func (s *Server) heldByAll(m *pb.Message) uint64 {
 	return least
 }
 
-// catch ends the member when the raft library has panicked.
+// recoverRaftPanic terminates the member if the raft library has panicked. It must be deferred.
 func (s *Server) catch() {
 	if v := recover(); v != nil {
 		p, ok := v.(raftPanic)
@@ -153,14 +154,14 @@ func (s *Server) catch() {
 	}
 }
 
-// crash is a Go panic of etcd.
+// crash simulates a Go panic in etcd.
 func (s *Server) crash(text string) {
 	s.log.add("panic", "v3@v3.6.0/log.go", text)
 	s.emit(sim.Story, "MemberPanicked", s.config.Name+" panicked: "+text)
 	s.process.Exit(2, "panic: "+text)
 }
 
-// advance takes what raft has ready, unless the last is not persisted yet.
+// advance processes raft's pending Readys, unless the previous one is still being persisted.
 func (s *Server) advance() {
 	s.elections.fix()
 	for !s.busy && !s.handling && s.scope.Alive() && s.node.HasReady() {
@@ -168,18 +169,19 @@ func (s *Server) advance() {
 		more := !onlyMessages(&s.ready)
 		s.handle(&s.ready)
 		if !more {
-			return // most often; asking again would cost as much as the message did
+			return // common case; polling raft again would cost as much as handling the message
 		}
 	}
 }
 
-// onlyMessages reports whether handling a Ready cannot have made raft ready again.
+// onlyMessages reports whether a Ready contains only messages, so handling it cannot produce another Ready.
 func onlyMessages(rd *etcdraft.Ready) bool {
 	return rd.SoftState == nil && etcdraft.IsEmptyHardState(rd.HardState) && len(rd.ReadStates) == 0 &&
 		len(rd.Entries) == 0 && etcdraft.IsEmptySnap(rd.Snapshot) && len(rd.CommittedEntries) == 0
 }
 
-// handle does what etcd's raftNode does with a Ready: apply, send if leader, persist, then send if not.
+// handleReady processes a Ready like etcd's raftNode. It applies committed entries and persists new state. A leader
+// sends its messages before persisting, and other members afterward.
 func (s *Server) handle(rd *etcdraft.Ready) {
 	s.handling = true
 	if rd.SoftState != nil {
@@ -198,7 +200,7 @@ func (s *Server) handle(rd *etcdraft.Ready) {
 			s.apply(rd.CommittedEntries)
 		}
 	}
-	if !s.scope.Alive() { // it has applied its own removal
+	if !s.scope.Alive() { // the member has applied its own removal
 		return
 	}
 	if s.role == etcdraft.StateLeader {
@@ -231,7 +233,7 @@ func (s *Server) handle(rd *etcdraft.Ready) {
 	disk.Sync(s.config.dbPath(), s.scope, func(error) { s.wal.sync(s) })
 }
 
-// synced is called when the write-ahead log is on the disk.
+// onWALSynced is called when the write-ahead log has been synced to disk.
 func (s *Server) synced() {
 	defer s.catch()
 	s.busy = false
@@ -259,13 +261,13 @@ func (s *Server) persisted(rd *etcdraft.Ready) {
 	if s.role != etcdraft.StateLeader {
 		s.peers.send(rd.Messages)
 	}
-	s.node.Advance(etcdraft.Ready{}) // the library remembers what it was itself
+	s.node.Advance(etcdraft.Ready{}) // the library tracks the last Ready itself
 	s.elections.fix()
 	s.handling = false
 	s.maybeSnapshot()
 }
 
-// softState notes a change of leader or role.
+// onSoftState handles a change of leader or role.
 func (s *Server) softState(now *etcdraft.SoftState) {
 	s.process.Stir()
 	was, lead := s.role, s.lead
@@ -291,12 +293,12 @@ func (s *Server) softState(now *etcdraft.SoftState) {
 // isLeader reports whether the member believes that it is the leader.
 func (s *Server) isLeader() bool { return s.lead == s.id }
 
-// header is the header of an answer.
+// header returns the header for a response.
 func (s *Server) header() ResponseHeader {
 	return ResponseHeader{ClusterID: s.cluster.id, MemberID: s.id, Revision: s.store.Revision(), RaftTerm: s.term}
 }
 
-// restore replaces the state machine by what came with a snapshot.
+// restore replaces the state machine with the database received in a snapshot.
 func (s *Server) restore(at *pb.SnapshotMetadata) {
 	db := s.incoming
 	sim.Assert(db != nil && db.index >= at.GetIndex(), "snapshot %d came without a database", at.GetIndex())
@@ -308,7 +310,7 @@ func (s *Server) restore(at *pb.SnapshotMetadata) {
 	s.emit(sim.Story, "SnapshotApplied", s.config.Name+" was too far behind and took a snapshot from the leader")
 }
 
-// install takes over what a database says besides keys.
+// installMetadata adopts everything in a database except its keys: membership, alarms and indexes.
 func (s *Server) install(db *Database, at *pb.SnapshotMetadata) {
 	s.cluster = db.cluster.clone()
 	s.alarms = append([]AlarmMember(nil), db.alarms...)
@@ -320,14 +322,14 @@ func (s *Server) install(db *Database, at *pb.SnapshotMetadata) {
 	s.reads.applied()
 }
 
-// database is the member's state as it is now.
+// database returns a snapshot of the member's current state.
 func (s *Server) database() *Database {
 	return &Database{store: s.store.Snapshot(), cluster: s.cluster.clone(),
 		alarms: append([]AlarmMember(nil), s.alarms...),
 		index:  s.applied, term: s.appliedAt, confState: s.confState, version: s.config.Version}
 }
 
-// maybeSnapshot writes a snapshot every --snapshot-count entries and lets go of old entries.
+// maybeSnapshot writes a snapshot every --snapshot-count entries and discards old log entries.
 func (s *Server) maybeSnapshot() {
 	if keep := s.config.CatchUpEntries; s.raftLog.first+keep+compactEvery < s.applied {
 		s.raftLog.compact(s.applied - keep)
@@ -356,15 +358,15 @@ func (s *Server) maybeSnapshot() {
 	disk.Sync(s.config.dbPath(), s.scope, func(error) { s.wal.log.Sync(s.scope, saved) })
 }
 
-// What etcdmain says before it ends.
+// Messages that etcdmain logs before it exits.
 const (
-	discoveryFailed = "discovery failed" // it does not find out which cluster it is in
+	discoveryFailed = "discovery failed" // the member could not determine which cluster it belongs to
 	listenerFailed  = "listener failed"
 )
 
 var errStopping = errors.New("server is stopping")
 
-// fatal is zap's Fatal: it logs and exits 1.
+// fatal logs a fatal error and exits with status 1, like zap's Fatal.
 func (s *Server) fatal(what string, err error) {
 	text := what + ": " + err.Error()
 	fields := []any{"error", err.Error()}

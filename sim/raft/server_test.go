@@ -95,8 +95,8 @@ func TestLeaderWithoutQuorumStepsDownAndWatchesEnd(t *testing.T) {
 	assert.Equal(t, 17*time.Second, g.k.Now().Sub(begin))
 }
 
-// What a leader sends is lost, what it is sent is not: but nobody hears of its acknowledgements, so the streams to it
-// end, too. Back again, it follows the new leader.
+// The leader's outgoing packets are dropped. Its TCP ACKs are lost too, so the streams toward it also stall. After the
+// partition heals, it follows the new leader.
 func TestALeaderThatNobodyHearsHearsNobody(t *testing.T) {
 	g := newGroup(t, 3, 3)
 	g.run(5 * time.Second)
@@ -211,14 +211,14 @@ func TestMemberIsReplaced(t *testing.T) {
 	assert.True(t, g.server(i).Serving())
 }
 
-// A member that comes back hears the leader by the stream that it has dialled; what it forwards before the leader has
-// dialled it goes by the pipeline and is not lost: measured, it serves after 0.2 to 0.9 s.
+// A restarted member receives from the leader on the stream that it dialed. Proposals that it forwards before the
+// leader has dialed back go through the pipeline and are not lost. A real member serves after 0.2 to 0.9 s.
 func TestRestartedMemberServesWhicheverStreamIsThereFirst(t *testing.T) {
 	g := newGroup(t, 1, 3)
 	g.run(5 * time.Second)
 	for round := range 20 {
 		i := round % 3
-		g.machines[i].PowerOff() // a dial of the others is under way when it returns
+		g.machines[i].PowerOff() // the other members are in the middle of a dial when it comes back
 		g.run(10*time.Second + time.Duration(round)*70*time.Millisecond)
 		g.machines[i].PowerOn()
 		g.run(10 * time.Millisecond)
@@ -228,7 +228,7 @@ func TestRestartedMemberServesWhicheverStreamIsThereFirst(t *testing.T) {
 	}
 }
 
-// A member that cannot write its log ends, and the others elect another leader.
+// A member that cannot write its WAL exits, and the others elect a new leader.
 func TestAFullDiskEndsAMember(t *testing.T) {
 	g := newGroup(t, 9, 3)
 	g.run(5 * time.Second)
@@ -243,8 +243,8 @@ func TestAFullDiskEndsAMember(t *testing.T) {
 		Why: "failed to save Raft hard state and entries: no space left on device"}, ended)
 }
 
-// A write is eleven packets and syncs: a request, two appends, three syncs, two answers, two notices of the commit and
-// the response. The followers' echoes of the notices would be two more.
+// A write costs eleven events: the request, two appends, three syncs, two acknowledgments, two commit notifications and
+// the response. The followers' acknowledgments of the commit would add two more.
 func TestEchoesOfACommitWakeNobody(t *testing.T) {
 	g := newGroup(t, 4, 3)
 	g.run(5 * time.Second)
@@ -255,7 +255,7 @@ func TestEchoesOfACommitWakeNobody(t *testing.T) {
 	for range writes {
 		require.NoError(t, g.put(c, "k", "v"))
 	}
-	background := uint64(g.k.Now().Sub(began) / (20 * time.Millisecond)) // heartbeats and their answers, ticks
+	background := uint64(g.k.Now().Sub(began) / (20 * time.Millisecond)) // events for ticks, heartbeats and heartbeat responses
 	require.InDelta(t, 11*writes, g.k.Steps()-steps-background, writes/4)
 }
 

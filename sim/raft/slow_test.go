@@ -17,8 +17,8 @@ import (
 	"ksim/sim/raft/logline"
 )
 
-// These tests repeat measurements of three real members of etcd 3.6.16 with distant zones and slow disks. The member m1
-// leads, and each client runs beside the member that it asks. docs/latency.md describes the measurements.
+// These tests reproduce measurements of three real etcd 3.6.16 members with distant zones and slow disks. Member m1 is
+// the leader, and each client runs on the same machine as its member. docs/latency.md describes the measurements.
 
 var update = flag.Bool("update", false, "write the tables of docs/latency.md anew")
 
@@ -26,11 +26,11 @@ const ms = time.Millisecond
 
 const leader, follower, third = 0, 1, 2
 
-// slowness is a setup: delays in milliseconds.
+// latencySetup describes the network and disk delays of a measurement, in milliseconds.
 type slowness struct {
-	apart, thirdApart int    // one way: between all members, or between m3 and the others
-	fsync             int    // of these members:
-	disks             string // all, leader, follower
+	apart, thirdApart int    // one-way delay between all members, or only between m3 and the others
+	fsync             int    // fsync latency of the members selected by slowDisks
+	disks             string // "all", "leader" or "follower"
 }
 
 func (s slowness) String() string {
@@ -46,11 +46,11 @@ func (s slowness) String() string {
 func apart(ms int) slowness               { return slowness{apart: ms} }
 func disks(which string, ms int) slowness { return slowness{fsync: ms, disks: which} }
 
-// bench is a group under a slowness.
+// latencyBench is a test cluster running under a latencySetup.
 type bench struct {
 	*group
 	beside [3]*Client
-	logged map[string]int // by member and message: "m1 slow fdatasync"
+	logged map[string]int // log line counts, keyed by member and message, such as "m1 slow fdatasync"
 }
 
 func newBench(t *testing.T, seed uint64, s slowness, flags ...string) *bench {
@@ -65,7 +65,7 @@ func newBench(t *testing.T, seed uint64, s slowness, flags ...string) *bench {
 	}
 	_, err := b.ask(b.beside[b.leader()], &MoveLeaderRequest{b.server(leader).id}, 5*time.Second)
 	require.NoError(t, err)
-	for _, unit := range []time.Duration{ms / 2, ms} { // in two steps, because a sudden delay is a silence
+	for _, unit := range []time.Duration{ms / 2, ms} { // add the delay in two steps, because a sudden jump would look like an outage
 		b.run(2 * time.Second)
 		for i, m := range b.machines {
 			for j, other := range b.machines {
@@ -90,7 +90,8 @@ func write() any        { return &PutRequest{Key: []byte("k"), Value: []byte("v"
 func linearizable() any { return &RangeRequest{Key: []byte("k")} }
 func serializable() any { return &RangeRequest{Key: []byte("k"), Serializable: true} }
 
-// loop has a client send one request after the other, with a pause of up to that long, and collects their times.
+// startRequestLoop makes a client send requests in sequence, with random delays of up to pause, and records their
+// latencies.
 func (b *bench) loop(at int, request func() any, pause time.Duration) *[]time.Duration {
 	took := new([]time.Duration)
 	var next func()
@@ -106,7 +107,7 @@ func (b *bench) loop(at int, request func() any, pause time.Duration) *[]time.Du
 	return took
 }
 
-// collect runs until a loop has that many times.
+// collect runs the simulation until a request loop has recorded n latencies.
 func (b *bench) collect(took *[]time.Duration, n int) []time.Duration {
 	for len(*took) < n {
 		b.run(100 * ms)
@@ -114,15 +115,15 @@ func (b *bench) collect(took *[]time.Duration, n int) []time.Duration {
 	return *took
 }
 
-// table is a table of docs/latency.md.
+// docTable builds one of the tables in docs/latency.md.
 type table struct {
 	t     *testing.T
 	noise time.Duration
 	rows  strings.Builder
 }
 
-// percentile adds a row for a percentile of n measurements. The measured value must lie where 95 % of such percentiles
-// of ksim's times lie, give or take the noise. Where differs says that it does not, it must not.
+// addPercentile adds a row for a percentile of n real measurements. The measured value must fall within the 95%
+// confidence interval of ksim's percentile, widened by the noise. If differs is true, it must fall outside.
 func (tb *table) percentile(title string, percent, measured, n int, times []time.Duration, differs bool) {
 	slices.Sort(times)
 	at := func(share float64) time.Duration {
@@ -136,7 +137,7 @@ func (tb *table) percentile(title string, percent, measured, n int, times []time
 		map[bool]string{true: " (differs)"}[differs])
 }
 
-// isDocumented compares the table with the one of that name in the document.
+// assertMatchesDoc compares the table with the table of the given name in docs/latency.md.
 func (tb *table) isDocumented(name string) {
 	const path = "../../docs/latency.md"
 	text, err := os.ReadFile(path)
@@ -155,7 +156,7 @@ func (tb *table) isDocumented(name string) {
 func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
 	const steady, sparse = 40 * ms, time.Minute
 	requests := map[string]func() any{"write": write, "read": linearizable, "serializable read": serializable}
-	tb := &table{t: t, noise: 11 * ms} // the largest median that was measured without any delay
+	tb := &table{t: t, noise: 11 * ms} // the largest median measured without any added delay
 	for _, c := range []struct {
 		setup     slowness
 		what      string
@@ -196,13 +197,13 @@ func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
 	tb.isDocumented("requests")
 }
 
-// One client writes at the leader without a pause. Two clients read at the leader and two at a follower.
+// One client writes continuously to the leader, while two clients read from the leader and two from a follower.
 func TestReadsBesideAWriterTakeAsLongAsMeasured(t *testing.T) {
-	tb := &table{t: t, noise: 75 * ms} // the smallest p90 that was measured with these clients and without any delay
+	tb := &table{t: t, noise: 75 * ms} // the smallest p90 measured with these clients and no added delay
 	for _, c := range []struct {
 		setup   slowness
-		p90, n  [4]int // read at m1 and m2, serializable read at m1 and m2
-		differs int    // which of the four, from 1
+		p90, n  [4]int // for linearizable reads at m1 and m2, then serializable reads at m1 and m2
+		differs int    // 1-based index of the case that is known to differ; 0 if none
 	}{
 		{disks("all", 300), [4]int{696, 669, 595, 596}, [4]int{27, 43, 110, 106}, 0},
 		{disks("leader", 300), [4]int{687, 279, 593, 15}, [4]int{30, 199, 102, 400}, 2},
@@ -244,7 +245,7 @@ func TestThroughputIsAsMeasured(t *testing.T) {
 		b := newBench(t, 1, c.setup)
 		before := b.server(leader).store.Revision()
 		for range c.clients {
-			b.loop(leader, write, ms) // a real client needs a moment, too
+			b.loop(leader, write, ms) // a real client also pauses briefly between requests
 		}
 		b.run(length)
 		got := float64(b.server(leader).store.Revision()-before) / length.Seconds()
@@ -255,7 +256,7 @@ func TestThroughputIsAsMeasured(t *testing.T) {
 	tb.isDocumented("throughput")
 }
 
-// The leader stands still. The time counts until both other members name the same new leader.
+// The leader is paused. The time is measured until both other members agree on a new leader.
 func TestSlowElectionsTakeAsLongAsMeasured(t *testing.T) {
 	tb := &table{t: t}
 	for _, c := range []struct {
@@ -284,13 +285,13 @@ func TestSlowElectionsTakeAsLongAsMeasured(t *testing.T) {
 			}
 			times = append(times, b.k.Now().Sub(began))
 		}
-		tb.noise = map[bool]time.Duration{true: 11 * ms, false: 500 * ms}[c.n == 30] // the short series had a busy machine
+		tb.noise = map[bool]time.Duration{true: 11 * ms, false: 500 * ms}[c.n == 30] // the shorter series were measured on a busy machine
 		tb.percentile(fmt.Sprintf("%s | timeout %d ms", c.setup, 10*c.heartbeat), 50, c.median, c.n, times, false)
 	}
 	tb.isDocumented("elections")
 }
 
-// Real members kept their leader in these setups, and logged these lines or did not.
+// In these setups, real members kept their leader and logged exactly the listed kinds of warnings.
 func TestSlowMembersKeepTheirLeaderAndLogWhy(t *testing.T) {
 	const (
 		apply   = "apply request took too long"
@@ -303,7 +304,7 @@ func TestSlowMembersKeepTheirLeaderAndLogWhy(t *testing.T) {
 		setup   slowness
 		request func() any
 		at      int
-		each    []string // once for each request
+		each    []string // messages logged once per request
 		some    []string
 	}{
 		{apart(25), linearizable, leader, nil, nil},
@@ -331,8 +332,8 @@ func TestSlowMembersKeepTheirLeaderAndLogWhy(t *testing.T) {
 	}
 }
 
-// A real leader whose fsync took 1.1 s stayed the leader, although a follower asked for pre-votes once. That
-// depends on the timeouts that the followers have drawn: only the shortest ones end within 1.1 s.
+// A real leader whose fsync took 1.1 s remained leader, although a follower once started a pre-vote. The outcome
+// depends on the followers' random election timeouts: only the shortest expire within 1.1 s.
 func TestALeaderWithASecondForEachFsyncMostlyStays(t *testing.T) {
 	const runs = 40
 	stayed := 0

@@ -19,7 +19,7 @@ var (
 	swarmSeed  = flag.Uint64("seed", 0, "the only seed that TestSwarm runs")
 )
 
-// swarm is a run of clients under random faults.
+// swarmRun is a run in which clients send requests while random faults are injected.
 type swarm struct {
 	*group
 	random  *sim.Stream
@@ -29,7 +29,7 @@ type swarm struct {
 	acked   int
 }
 
-// client reads and writes keys through one member, or all, one request after the other.
+// startClient starts a client that reads and writes keys sequentially, through either one member or all of them.
 func (w *swarm) drive(id int, until sim.Time) {
 	names := w.names()
 	if id%2 == 0 {
@@ -75,7 +75,7 @@ func (w *swarm) drive(id int, until sim.Time) {
 	w.operator.Scope().After(0, "drive", next)
 }
 
-// fault does something bad to one member, of the kinds that this seed has.
+// injectFault injects a random fault of one of the given kinds into a random member.
 func (w *swarm) fault(kinds []int) {
 	i := w.random.IntN(len(w.machines))
 	m := w.machines[i]
@@ -89,7 +89,7 @@ func (w *swarm) fault(kinds []int) {
 	case 2:
 		w.dc.Isolate(m)
 	case 3:
-		w.dc.Cut(m, w.machines[(i+1)%len(w.machines)], false) // one way only
+		w.dc.Cut(m, w.machines[(i+1)%len(w.machines)], false) // cut one direction only
 	case 4:
 		m.Disk().SetSlow(w.random.Between(50*time.Millisecond, time.Second), 0)
 	case 5:
@@ -103,7 +103,7 @@ func (w *swarm) fault(kinds []int) {
 	}
 }
 
-// repair undoes what was done and starts what is down.
+// repair removes all faults and restarts anything that is down.
 func (w *swarm) repair() {
 	w.dc.Heal()
 	for i, m := range w.machines {
@@ -150,14 +150,14 @@ func runSwarm(t *testing.T, seed uint64) {
 		}
 	}
 	w.repair()
-	w.run(15 * time.Second) // who was told to stop has stopped by then
+	w.run(15 * time.Second) // long enough for members that received SIGTERM to exit
 	w.repair()
 	w.run(15 * time.Second)
 	w.check(t)
 }
 
 func (w *swarm) check(t *testing.T) {
-	leaders := map[int64]string{} // by term
+	leaders := map[int64]string{} // the leader of each term
 	for _, e := range w.k.Trace().Events() {
 		if e.Reason != "BecameLeader" {
 			continue
@@ -183,9 +183,9 @@ func (w *swarm) check(t *testing.T) {
 	assert.True(t, w.history.linearizable(), "the history is not linearizable")
 }
 
-// Clients read and write while members are killed, lose power, are cut off or slowed down. Nothing acknowledged may
-// be lost, no read may be stale, no term may have two leaders; once everything is repaired all members must have
-// the same store.
+// Clients read and write while members are killed, lose power, are partitioned or are slowed down. No acknowledged
+// write may be lost, no read may be stale, and no term may have two leaders. After all faults are repaired, all members
+// must have identical stores.
 func TestSwarm(t *testing.T) {
 	if *swarmSeed != 0 {
 		runSwarm(t, *swarmSeed)

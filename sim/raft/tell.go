@@ -12,8 +12,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// tellLeadership puts changes of leadership into the trace. That nobody was heard has no event of its own: its
-// cause is what happened to the machine that was not heard.
+// emitLeadershipChange emits trace events for changes of leadership. Missing heartbeats have no event of their own, so
+// an election is attributed to whatever happened to the silent machine.
 func (s *Server) tellLeadership(wasRole etcdraft.StateType, wasLead uint64) {
 	name := s.config.Name
 	switch {
@@ -56,8 +56,8 @@ func (s *Server) tellLeadership(wasRole etcdraft.StateType, wasLead uint64) {
 	}
 }
 
-// unheard returns, for the trace, why a member may not have been heard since then: what happened to it, to the way
-// to it, or to its disk, for which it waits before it sends.
+// peerSilenceCause returns the trace event that may explain why a member has sent nothing since the given time: a fault
+// of the member, of the network path, or of the disk that it syncs before sending.
 func (s *Server) unheard(id uint64, since sim.Time) sim.EventID {
 	for _, x := range s.peers.order {
 		if m := s.machineOf(x); x.id == id && m != nil {
@@ -67,11 +67,11 @@ func (s *Server) unheard(id uint64, since sim.Time) sim.EventID {
 	return 0
 }
 
-// hindrance returns, for the trace, what may have kept the member from getting anything done since then: the leader was
-// not heard; so many members were not that the others are no majority, of which the one counts that was one too many;
-// or the member's own disk is slow. 0: nothing is known.
+// stallCause returns the trace event that may explain why the member has made no progress since the given time, or 0 if
+// unknown. It checks in order whether the leader was unreachable, whether a majority was unreachable (returning the
+// fault that broke the quorum), and whether the member's own disk was slow.
 func (s *Server) hindrance(since sim.Time) sim.EventID {
-	if s.cluster == nil { // it is starting
+	if s.cluster == nil { // the member is still starting
 		return 0
 	}
 	var lost []sim.EventID

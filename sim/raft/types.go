@@ -2,13 +2,13 @@ package raft
 
 import "ksim/sim/raft/mvcc"
 
-// KeyValue is one version of a key; it is immutable and shared.
+// KeyValue is one version of a key. It is immutable and shared.
 type KeyValue = mvcc.KeyValue
 
-// Event is one change of one key.
+// Event is one change to one key.
 type Event = mvcc.Event
 
-// EventType says what happened to a key: EventPut or EventDelete.
+// EventType is the type of a watch event: EventPut or EventDelete.
 type EventType = mvcc.EventType
 
 // The types of events.
@@ -17,10 +17,10 @@ const (
 	EventDelete = mvcc.Delete
 )
 
-// The requests and responses below have the names and fields of etcd's RPCs (api/etcdserverpb/rpc.proto, v3.6).
-// Requests belong to the receiver once sent; responses are shared and must not be changed.
+// The requests and responses below mirror the names and fields of etcd's RPCs (api/etcdserverpb/rpc.proto, v3.6). A
+// request belongs to the receiver once it is sent. Responses are shared and must not be modified.
 
-// ResponseHeader says who answered, and at which revision of the store.
+// ResponseHeader identifies the responding member and the revision of its store.
 type ResponseHeader struct {
 	ClusterID uint64
 	MemberID  uint64
@@ -28,20 +28,20 @@ type ResponseHeader struct {
 	RaftTerm  uint64
 }
 
-// SortOrder is the order of a range's result.
+// SortOrder is the sort direction of a range result.
 type SortOrder uint8
 
-// The orders.
+// The possible values of SortOrder.
 const (
 	SortNone SortOrder = iota
 	SortAscend
 	SortDescend
 )
 
-// SortTarget is what a range's result is sorted by.
+// SortTarget is the field by which a range result is sorted.
 type SortTarget uint8
 
-// The targets.
+// The possible values of SortTarget.
 const (
 	SortByKey SortTarget = iota
 	SortByVersion
@@ -50,40 +50,41 @@ const (
 	SortByValue
 )
 
-// RangeRequest asks for the keys in [Key, RangeEnd): for one key if RangeEnd is empty, for all from Key on if it is
-// "\x00".
+// RangeRequest reads the keys in [Key, RangeEnd). An empty RangeEnd selects only Key, and "\x00" selects all keys from
+// Key onward.
 type RangeRequest struct {
 	Key, RangeEnd                        []byte
 	Limit                                int64
-	Revision                             int64 // 0: the newest
+	Revision                             int64 // 0 means the latest revision
 	SortOrder                            SortOrder
 	SortTarget                           SortTarget
-	Serializable                         bool // answered by the member alone, maybe stale; works without quorum
+	Serializable                         bool // serve from the member's local state; may be stale, but works without quorum
 	KeysOnly, CountOnly                  bool
 	MinModRevision, MaxModRevision       int64
 	MinCreateRevision, MaxCreateRevision int64
 }
 
-// RangeResponse is the answer to a RangeRequest.
+// RangeResponse is the response to a RangeRequest.
 type RangeResponse struct {
 	Header ResponseHeader
 	Kvs    []*KeyValue
 	More   bool
-	Count  int64 // of all keys in the range, whatever the limit
+	Count  int64 // total number of keys in the range, regardless of the limit
 }
 
-// PutRequest sets a key.
+// PutRequest writes a key.
 type PutRequest struct {
 	Key, Value  []byte
 	Lease       int64
 	PrevKv      bool
 	IgnoreValue bool
 	IgnoreLease bool
-	// Unstored is how many bytes the real value has besides Value. They are counted, and nobody sees them.
+	// Unstored is the number of bytes that the real value would have in addition to Value. They count toward the database
+	// size but are not stored.
 	Unstored int64
 }
 
-// PutResponse is the answer to a PutRequest.
+// PutResponse is the response to a PutRequest.
 type PutResponse struct {
 	Header ResponseHeader
 	PrevKv *KeyValue
@@ -95,17 +96,17 @@ type DeleteRangeRequest struct {
 	PrevKv        bool
 }
 
-// DeleteRangeResponse is the answer to a DeleteRangeRequest.
+// DeleteRangeResponse is the response to a DeleteRangeRequest.
 type DeleteRangeResponse struct {
 	Header  ResponseHeader
 	Deleted int64
 	PrevKvs []*KeyValue
 }
 
-// CompareResult is the relation that a Compare demands.
+// CompareResult is the comparison operator of a Compare.
 type CompareResult uint8
 
-// The relations.
+// The possible values of CompareResult.
 const (
 	CompareEqual CompareResult = iota
 	CompareGreater
@@ -113,10 +114,10 @@ const (
 	CompareNotEqual
 )
 
-// CompareTarget is what a Compare looks at.
+// CompareTarget is the field of a key that a Compare tests.
 type CompareTarget uint8
 
-// The targets.
+// The possible values of CompareTarget.
 const (
 	CompareVersion CompareTarget = iota
 	CompareCreate
@@ -125,8 +126,8 @@ const (
 	CompareLease
 )
 
-// Compare is one condition of a transaction: the key's target stands in that relation to Number, or to Value for
-// CompareValue.
+// Compare is one condition of a transaction. It compares the key's Target field with Number, or with Value if the
+// target is CompareValue.
 type Compare struct {
 	Result        CompareResult
 	Target        CompareTarget
@@ -143,7 +144,7 @@ type RequestOp struct {
 	Txn         *TxnRequest
 }
 
-// ResponseOp is the answer to a RequestOp.
+// ResponseOp is the response to a RequestOp.
 type ResponseOp struct {
 	Range       *RangeResponse
 	Put         *PutResponse
@@ -151,33 +152,34 @@ type ResponseOp struct {
 	Txn         *TxnResponse
 }
 
-// TxnRequest does Success if all of Compare hold, else Failure, in one revision.
+// TxnRequest runs the Success operations if all comparisons are true, and the Failure operations otherwise, in a single
+// revision.
 type TxnRequest struct {
 	Compare []Compare
 	Success []RequestOp
 	Failure []RequestOp
 }
 
-// TxnResponse is the answer to a TxnRequest.
+// TxnResponse is the response to a TxnRequest.
 type TxnResponse struct {
 	Header    ResponseHeader
 	Succeeded bool
 	Responses []ResponseOp
 }
 
-// CompactionRequest forgets what was overwritten before Revision.
+// CompactionRequest discards the key versions that were superseded before Revision.
 type CompactionRequest struct {
 	Revision int64
-	Physical bool // answer only when the work is done
+	Physical bool // respond only after the compaction has finished
 }
 
-// CompactionResponse is the answer to a CompactionRequest.
+// CompactionResponse is the response to a CompactionRequest.
 type CompactionResponse struct{ Header ResponseHeader }
 
-// HashKVRequest asks for a hash over the store up to Revision, 0 for the newest.
+// HashKVRequest requests a hash of the store at Revision; 0 means the latest revision.
 type HashKVRequest struct{ Revision int64 }
 
-// HashKVResponse is the answer to a HashKVRequest.
+// HashKVResponse is the response to a HashKVRequest.
 type HashKVResponse struct {
 	Header          ResponseHeader
 	Hash            uint32
@@ -185,95 +187,95 @@ type HashKVResponse struct {
 	HashRevision    int64
 }
 
-// HashRequest asks for a hash over the member's whole database.
+// HashRequest requests a hash of the member's whole database.
 type HashRequest struct{}
 
-// HashResponse is the answer to a HashRequest.
+// HashResponse is the response to a HashRequest.
 type HashResponse struct {
 	Header ResponseHeader
 	Hash   uint32
 }
 
-// LeaseGrantRequest makes a lease of TTL seconds; ID 0 lets etcd choose.
+// LeaseGrantRequest creates a lease that lasts TTL seconds. If ID is 0, etcd chooses one.
 type LeaseGrantRequest struct{ TTL, ID int64 }
 
-// LeaseGrantResponse is the answer to a LeaseGrantRequest.
+// LeaseGrantResponse is the response to a LeaseGrantRequest.
 type LeaseGrantResponse struct {
 	Header  ResponseHeader
 	ID, TTL int64
 }
 
-// LeaseRevokeRequest ends a lease and deletes its keys.
+// LeaseRevokeRequest revokes a lease and deletes its keys.
 type LeaseRevokeRequest struct{ ID int64 }
 
-// LeaseRevokeResponse is the answer to a LeaseRevokeRequest.
+// LeaseRevokeResponse is the response to a LeaseRevokeRequest.
 type LeaseRevokeResponse struct{ Header ResponseHeader }
 
 // LeaseKeepAliveRequest renews a lease.
 type LeaseKeepAliveRequest struct{ ID int64 }
 
-// LeaseKeepAliveResponse is the answer to a LeaseKeepAliveRequest; TTL 0: the lease has gone.
+// LeaseKeepAliveResponse is the response to a LeaseKeepAliveRequest. TTL is 0 if the lease no longer exists.
 type LeaseKeepAliveResponse struct {
 	Header  ResponseHeader
 	ID, TTL int64
 }
 
-// LeaseTimeToLiveRequest asks how long a lease has left, and for its keys.
+// LeaseTimeToLiveRequest requests a lease's remaining TTL and, optionally, its keys.
 type LeaseTimeToLiveRequest struct {
 	ID   int64
 	Keys bool
 }
 
-// LeaseTimeToLiveResponse is the answer to a LeaseTimeToLiveRequest; TTL -1: the lease has gone.
+// LeaseTimeToLiveResponse is the response to a LeaseTimeToLiveRequest. TTL is -1 if the lease no longer exists.
 type LeaseTimeToLiveResponse struct {
 	Header              ResponseHeader
 	ID, TTL, GrantedTTL int64
 	Keys                [][]byte
 }
 
-// LeaseLeasesRequest asks for all leases.
+// LeaseLeasesRequest lists all leases.
 type LeaseLeasesRequest struct{}
 
-// LeaseLeasesResponse is the answer to a LeaseLeasesRequest.
+// LeaseLeasesResponse is the response to a LeaseLeasesRequest.
 type LeaseLeasesResponse struct {
 	Header ResponseHeader
 	IDs    []int64
 }
 
-// WatchRequest opens a watch on [Key, RangeEnd) from StartRevision on, 0 for what comes next.
+// WatchRequest opens a watch on [Key, RangeEnd), starting at StartRevision; 0 means the next revision.
 type WatchRequest struct {
 	Key, RangeEnd  []byte
 	StartRevision  int64
-	ProgressNotify bool // a response without events every 10 minutes in which nothing happened
+	ProgressNotify bool // send an empty response after every 10 minutes without events
 	NoPut          bool
 	NoDelete       bool
 	PrevKv         bool
-	RequireLeader  bool // clientv3.WithRequireLeader: the member ends the watch when it has had no leader for long
+	RequireLeader  bool // clientv3.WithRequireLeader: the member ends the watch after it has had no leader for a while
 }
 
-// WatchResponse is one message of a watch. After one that is Canceled nothing comes.
+// WatchResponse is one message of a watch. A Canceled response is the last one.
 type WatchResponse struct {
 	Header          ResponseHeader
 	Created         bool
 	Canceled        bool
-	CompactRevision int64 // if not 0: what was asked for is compacted up to here
+	CompactRevision int64 // if not 0, the requested revisions have been compacted up to this one
 	CancelReason    string
-	Events          []Event // shared by all watchers: must not be changed
-	Err             error   // of a Canceled response: what clientv3's WatchResponse.Err() returns
+	Events          []Event // shared by all watchers, so it must not be modified
+	Err             error   // for a Canceled response, the error that clientv3's WatchResponse.Err returns
 }
 
-// IsProgressNotify reports whether the response only tells the revision that the watch has reached.
+// IsProgressNotify reports whether the response only reports the revision that the watch has reached.
 func (r *WatchResponse) IsProgressNotify() bool {
 	return len(r.Events) == 0 && !r.Canceled && !r.Created && r.CompactRevision == 0 && r.Header.Revision != 0
 }
 
-// WatchProgressRequest asks for a progress notification on all watches of the client.
+// WatchProgressRequest requests a progress notification on all of the client's watches.
 type WatchProgressRequest struct{}
 
-// StatusRequest asks a member about itself.
+// StatusRequest requests a member's status.
 type StatusRequest struct{}
 
-// StatusResponse is the answer to a StatusRequest.
+// StatusResponse is the response to a StatusRequest.
 type StatusResponse struct {
 	Header           ResponseHeader
 	Version          string
@@ -292,28 +294,28 @@ type StatusResponse struct {
 // Member is one member of the cluster.
 type Member struct {
 	ID         uint64
-	Name       string // "" until it has started
+	Name       string // "" until the member has started
 	PeerURLs   []string
 	ClientURLs []string
 	IsLearner  bool
 }
 
-// MemberListRequest asks for the members.
+// MemberListRequest lists the cluster's members.
 type MemberListRequest struct{ Linearizable bool }
 
-// MemberListResponse is the answer to a MemberListRequest.
+// MemberListResponse is the response to a MemberListRequest.
 type MemberListResponse struct {
 	Header  ResponseHeader
 	Members []Member
 }
 
-// MemberAddRequest adds a member, which is then to be started with initial-cluster-state existing.
+// MemberAddRequest adds a member, which must then be started with --initial-cluster-state=existing.
 type MemberAddRequest struct {
 	PeerURLs  []string
 	IsLearner bool
 }
 
-// MemberAddResponse is the answer to a MemberAddRequest.
+// MemberAddResponse is the response to a MemberAddRequest.
 type MemberAddResponse struct {
 	Header  ResponseHeader
 	Member  Member
@@ -329,45 +331,45 @@ type MemberUpdateRequest struct {
 	PeerURLs []string
 }
 
-// MemberPromoteRequest makes a learner a voter.
+// MemberPromoteRequest promotes a learner to a voting member.
 type MemberPromoteRequest struct{ ID uint64 }
 
-// MemberChangeResponse is the answer to removing, updating or promoting a member.
+// MemberChangeResponse is the response to removing, updating or promoting a member.
 type MemberChangeResponse struct {
 	Header  ResponseHeader
 	Members []Member
 }
 
-// MoveLeaderRequest hands the lead to another member; the leader itself must be asked.
+// MoveLeaderRequest transfers leadership to another member. It must be sent to the current leader.
 type MoveLeaderRequest struct{ TargetID uint64 }
 
-// MoveLeaderResponse is the answer to a MoveLeaderRequest.
+// MoveLeaderResponse is the response to a MoveLeaderRequest.
 type MoveLeaderResponse struct{ Header ResponseHeader }
 
-// AlarmType is a cluster-wide alarm.
+// AlarmType is the type of a cluster-wide alarm.
 type AlarmType uint8
 
-// The alarms.
+// The possible values of AlarmType.
 const (
 	AlarmNone AlarmType = iota
 	AlarmNoSpace
 	AlarmCorrupt
 )
 
-// String returns etcd's name of the alarm.
+// String returns etcd's name for the alarm.
 func (t AlarmType) String() string { return [...]string{"NONE", "NOSPACE", "CORRUPT"}[t] }
 
-// AlarmAction is what an AlarmRequest does.
+// AlarmAction is the operation that an AlarmRequest performs.
 type AlarmAction uint8
 
-// The actions.
+// The possible values of AlarmAction.
 const (
 	AlarmGet AlarmAction = iota
 	AlarmActivate
 	AlarmDeactivate
 )
 
-// AlarmRequest lists, raises or disarms alarms; MemberID 0 speaks of all members.
+// AlarmRequest lists, raises or disarms alarms. MemberID 0 means all members.
 type AlarmRequest struct {
 	Action   AlarmAction
 	MemberID uint64
@@ -380,61 +382,61 @@ type AlarmMember struct {
 	Alarm    AlarmType
 }
 
-// AlarmResponse is the answer to an AlarmRequest.
+// AlarmResponse is the response to an AlarmRequest.
 type AlarmResponse struct {
 	Header ResponseHeader
 	Alarms []AlarmMember
 }
 
-// DefragmentRequest gives the free pages of one member's database back; the member is blocked meanwhile.
+// DefragmentRequest releases the free pages in one member's database. The member is blocked while it runs.
 type DefragmentRequest struct{}
 
-// DefragmentResponse is the answer to a DefragmentRequest.
+// DefragmentResponse is the response to a DefragmentRequest.
 type DefragmentResponse struct{ Header ResponseHeader }
 
 // SnapshotRequest asks a member for a copy of its database.
 type SnapshotRequest struct{}
 
-// SnapshotResponse is the answer to a SnapshotRequest: what etcdctl snapshot save writes to a file.
+// SnapshotResponse is the response to a SnapshotRequest. It holds what etcdctl snapshot save writes to a file.
 type SnapshotResponse struct {
 	Header  ResponseHeader
 	Content *Database
 	Version string
 }
 
-// DowngradeAction is what a DowngradeRequest does.
+// DowngradeAction is the operation that a DowngradeRequest performs.
 type DowngradeAction uint8
 
-// The actions.
+// The possible values of DowngradeAction.
 const (
 	DowngradeValidate DowngradeAction = iota
 	DowngradeEnable
 	DowngradeCancel
 )
 
-// DowngradeRequest is about a downgrade of the cluster to a version, such as 3.5.
+// DowngradeRequest validates, enables or cancels a downgrade of the cluster to a version such as 3.5.
 type DowngradeRequest struct {
 	Action  DowngradeAction
 	Version string
 }
 
-// DowngradeResponse is the answer to a DowngradeRequest; it has the cluster's version.
+// DowngradeResponse is the response to a DowngradeRequest. It reports the current cluster version.
 type DowngradeResponse struct {
 	Header  ResponseHeader
 	Version string
 }
 
-// HealthRequest is a GET of an HTTP health endpoint: /health, /livez, /readyz and /version, with its query.
+// HealthRequest is an HTTP GET of /health, /livez, /readyz or /version. Path includes the query.
 type HealthRequest struct{ Path string }
 
-// HTTPPath makes it a hardware.HTTPGet.
+// HTTPPath implements hardware.HTTPGet.
 func (r *HealthRequest) HTTPPath() string { return r.Path }
 
-// HealthResponse is the answer to a HealthRequest.
+// HealthResponse is the response to a HealthRequest.
 type HealthResponse struct {
 	Code int
 	Body string
 }
 
-// HTTPStatus makes it a hardware.HTTPAnswer.
+// HTTPStatus implements hardware.HTTPResponse.
 func (r *HealthResponse) HTTPStatus() (status int, body string) { return r.Code, r.Body }

@@ -8,22 +8,22 @@ import (
 	"ksim/sim/hardware"
 )
 
-// writeAheadLog is a member's log on its disk: records of who the member is, entries, hard states and snapshots.
+// writeAheadLog is a member's on-disk log. It holds the member's identity, raft entries and hard states.
 //
-// Models etcd's write-ahead log (server/storage/wal, v3.6). Leaves out: segments after the first, and that a full
-// disk is noticed only when there is no room for another.
+// Models etcd's write-ahead log (server/storage/wal, v3.6). Leaves out: segments after the first, and the fact that
+// etcd notices a full disk only when it cannot allocate another segment.
 type writeAheadLog struct {
 	log *hardware.Log
 }
 
-// segmentSize is what is taken on the disk for a segment, in bytes (storage/wal SegmentSizeBytes).
+// segmentSize is the disk space preallocated for a WAL segment, in bytes (storage/wal SegmentSizeBytes).
 const segmentSize = 64 * 1000 * 1000
 
-// walMetadata is the first record: whose log it is.
+// walMetadata is the first WAL record. It identifies the member and the cluster.
 type walMetadata struct{ member, cluster uint64 }
 
-// save appends what a Ready says; it reports whether it must be on the disk before anyone hears of it. Errors: the disk
-// is full.
+// save appends a Ready's hard state and entries, and reports whether they must be synced before any message is sent. It
+// returns an error if the disk is full.
 func (w *writeAheadLog) save(rd *etcdraft.Ready) (mustSync bool, err error) {
 	if !etcdraft.IsEmptyHardState(rd.HardState) {
 		if err := w.log.Append(rd.HardState); err != nil {
@@ -38,17 +38,17 @@ func (w *writeAheadLog) save(rd *etcdraft.Ready) (mustSync bool, err error) {
 	return rd.MustSync || !etcdraft.IsEmptySnap(rd.Snapshot), nil
 }
 
-// sync makes what was saved durable, then has the member go on.
+// sync makes the saved records durable and then resumes the member's raft loop.
 func (w *writeAheadLog) sync(s *Server) { w.log.Sync(s.scope, s.onSynced) }
 
-// release lets go of what is in the database up to index. Everything must be synced.
+// release discards the records that the database covers up to index. All records must be synced.
 func (w *writeAheadLog) release(index uint64) {
 	stated := false
 	w.log.Release(func(record any) bool {
 		switch r := record.(type) {
 		case *pb.Entry:
 			return r.GetIndex() > index
-		case *pb.HardState: // the last one counts
+		case *pb.HardState: // keep only the newest hard state
 			last := !stated
 			stated = true
 			return last
@@ -57,14 +57,15 @@ func (w *writeAheadLog) release(index uint64) {
 	})
 }
 
-// walContent is what a log says when it is read.
+// walContent is the state recovered by reading a WAL.
 type walContent struct {
 	metadata *walMetadata
 	state    *pb.HardState
-	entries  []*pb.Entry // after what the database holds
+	entries  []*pb.Entry // the entries that the database does not contain yet
 }
 
-// read is wal.ReadAll: the entries after base, where later ones replace those that they conflict with.
+// read returns the WAL's state and the entries after base, like wal.ReadAll. Later entries replace earlier conflicting
+// ones.
 func (w *writeAheadLog) read(base uint64) (c walContent) {
 	for _, record := range w.log.Records() {
 		switch r := record.(type) {

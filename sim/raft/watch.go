@@ -7,26 +7,26 @@ import (
 	"ksim/sim"
 )
 
-// watch is a watch of a client, through all the streams that it takes.
+// clientWatch is a client's watch, which may span several streams.
 //
-// Models clientv3's watcher (client/v3/watch.go, v3.6): a stream that breaks is opened again from the revision
-// after the last one seen.
+// Models clientv3's watcher (client/v3/watch.go, v3.6): a broken stream is reopened at the revision after the last one
+// seen.
 type watch struct {
 	client  *Client
 	request WatchRequest
 	on      func(*WatchResponse)
 	call    *call
-	next    int64 // the revision to go on from; 0: not known yet
+	next    int64 // the revision to resume from; 0 if not known yet
 	created bool
-	broken  bool // waits for a connection
+	broken  bool // the watch is waiting for a connection
 	backoff time.Duration
 	retry   sim.Timer
 }
 
-// Watch opens a watch: on is called for every response in the scope of the client's process, and must not keep it. The
-// first has Created, a last one Canceled unless cancel was called. Like clientv3 the client resumes the watch by itself
-// after the loss of a connection or member, from the revision after the last one seen; only compaction, a refusal,
-// a missing leader (with RequireLeader) or Close end it.
+// Watch opens a watch and calls on for every response, in the scope of the client's process. The callback must not
+// retain the response. The first response has Created set, and the last has Canceled set unless cancel was called. Like
+// clientv3, the client resumes the watch from the last revision seen after losing a connection or member. Only
+// compaction, a rejection, the loss of the leader (with RequireLeader) or Close ends it.
 func (c *Client) Watch(request *WatchRequest, on func(*WatchResponse)) (cancel func()) {
 	w := &watch{client: c, request: *request, on: on, next: request.StartRevision, backoff: time.Millisecond}
 	c.watches = append(c.watches, w)
@@ -34,7 +34,7 @@ func (c *Client) Watch(request *WatchRequest, on func(*WatchResponse)) (cancel f
 	return w.close
 }
 
-// RequestProgress asks for a progress notification on every watch of the client.
+// RequestProgress requests a progress notification on every watch of the client.
 func (c *Client) RequestProgress() {
 	for _, sc := range c.conns {
 		if sc.state == ready {
@@ -57,7 +57,7 @@ func (w *watch) forget() {
 	c.watches = slices.DeleteFunc(c.watches, func(other *watch) bool { return other == w })
 }
 
-// open opens a stream.
+// open opens a new stream for the watch.
 func (w *watch) open() {
 	w.broken = false
 	if w.on == nil {
@@ -78,7 +78,7 @@ func (w *watch) message(msg any) {
 		if w.next == 0 {
 			w.next = r.Header.Revision + 1
 		}
-		if w.created { // clientv3 tells of it once
+		if w.created { // clientv3 reports Created only once
 			return
 		}
 		w.created = true
@@ -92,7 +92,7 @@ func (w *watch) message(msg any) {
 		return
 	case len(r.Events) > 0:
 		w.next = r.Events[len(r.Events)-1].Kv.ModRevision + 1
-	case r.Header.Revision >= w.next: // progress
+	case r.Header.Revision >= w.next: // a progress notification
 		w.next = r.Header.Revision + 1
 	}
 	if w.on != nil {
@@ -112,8 +112,7 @@ func (w *watch) end(last *WatchResponse) {
 	}
 }
 
-// ended is called when a stream has ended: the watch goes on with another, unless the error is one that will not go
-// away.
+// onStreamEnd reopens the watch on a new stream, unless the error is permanent.
 func (w *watch) ended(_ any, err error) {
 	w.call = nil
 	if w.on == nil {
@@ -124,7 +123,7 @@ func (w *watch) ended(_ any, err error) {
 		w.end(&WatchResponse{Canceled: true, CancelReason: err.Error(), Err: err})
 		return
 	}
-	if !w.client.Connected() { // nobody to ask: go on when there is
+	if !w.client.Connected() { // no endpoint is connected, so resume when one is
 		w.broken = true
 		return
 	}
@@ -137,7 +136,8 @@ func (w *watch) later() {
 	w.retry = w.client.scope().After(w.backoff, "watch back-off", w.open)
 }
 
-// resumeWatches goes on with watches that had nobody to ask. They would have asked every 100 ms.
+// resumeWatches reopens the watches that were waiting for a connection, after a random delay that stands for clientv3's
+// 100 ms retry loop.
 func (c *Client) resumeWatches() {
 	for _, w := range c.watches {
 		if w.broken {

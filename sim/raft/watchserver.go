@@ -9,19 +9,19 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// watchServer has the watches of a member's clients.
+// watchServer serves the watches of a member's clients.
 //
 // Models etcd's watch server and its stream interceptor (server/etcdserver/api/v3rpc/watch.go and interceptor.go,
-// v3.6). Each watch is a call of its own; etcdapi joins those of a real client in one stream. Leaves out: slow
-// watchers.
+// v3.6). Each watch is a separate call; package etcdapi multiplexes a real client's watches onto one stream. Leaves
+// out: slow watchers.
 type watchServer struct {
 	server   *Server
 	streams  []*watchStream
-	missed   int // how often in a row the monitor has found no leader
+	missed   int // number of consecutive monitor checks that found no leader
 	monitor  sim.Timer
 	syncing  bool
 	progress sim.Timer
-	later    []func() // reads that wait for the end of a defragmentation
+	later    []func() // requests waiting for a database commit or defragmentation to finish
 }
 
 // watchStream is one watch of one client.
@@ -34,7 +34,7 @@ type watchStream struct {
 
 func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 	s := w.server
-	if len(r.Key) == 0 { // \x00 is the smallest key
+	if len(r.Key) == 0 { // treat an empty key as \x00, the smallest key
 		r.Key = []byte{0}
 	}
 	if reason := w.refusal(r); reason != "" {
@@ -52,7 +52,7 @@ func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 	}
 }
 
-// refusal returns why a watch is not opened; "": it is.
+// rejectReason returns why a watch request is invalid, or "" if it is valid.
 func (w *watchServer) refusal(r *WatchRequest) string {
 	if r.StartRevision < 0 {
 		return ErrCompacted.Text
@@ -63,15 +63,15 @@ func (w *watchServer) refusal(r *WatchRequest) string {
 	return ""
 }
 
-// add keeps a call open, until the client gives it up or the monitor ends it.
+// add keeps a call open until the client cancels it or the leader monitor ends it.
 func (w *watchServer) add(call *serverCall, r *WatchRequest) *watchStream {
 	call.watch = &watchStream{server: w, call: call, request: r}
 	w.streams = append(w.streams, call.watch)
 	return call.watch
 }
 
-// state answers a request for the progress of one stream's watches (mvcc.watchableStore.progressIfSync). Before 3.4.25
-// and 3.5.8, a member reported its revision even if the watches had not reached it.
+// progressState responds to a progress request for one stream's watches (mvcc.watchableStore.progressIfSync). Before
+// 3.4.25 and 3.5.8, a member reported its revision even if the watches had not reached it.
 func (w *watchServer) state(conn *clientConn, r *WatchStateRequest) *WatchStateResponse {
 	s := w.server
 	synced := 0
@@ -101,7 +101,7 @@ func (x *watchStream) compacted(revision int64) {
 	})
 }
 
-// close forgets the watch.
+// close removes the watch from the server and the store.
 func (x *watchStream) close() {
 	w := x.server
 	if x.watcher != nil {
@@ -113,11 +113,11 @@ func (x *watchStream) close() {
 	}
 }
 
-// WatchSyncEvery is the turn of the loop that gives watches the events of the past (watchableStore.syncWatchersLoop).
+// WatchSyncInterval is the period of the loop that sends past events to unsynced watches
+// (watchableStore.syncWatchersLoop).
 const WatchSyncEvery = 100 * time.Millisecond
 
-// sync has watchers that start in the past get what they have missed when the sync loop, which turns every 100 ms,
-// comes by.
+// sync schedules the delivery of past events to unsynced watchers for the next run of the 100 ms sync loop.
 func (w *watchServer) sync() {
 	s := w.server
 	if w.syncing || s.store.Unsynced() == 0 {
@@ -132,7 +132,8 @@ func (w *watchServer) sync() {
 	})
 }
 
-// scheduleProgress tells watches that want it which revision they have reached, when nothing else has told them.
+// scheduleProgress schedules periodic progress notifications for the watches that requested them and have received no
+// events.
 func (w *watchServer) scheduleProgress() {
 	s := w.server
 	if w.progress.Pending() {
@@ -154,7 +155,7 @@ func (w *watchServer) scheduleProgress() {
 	})
 }
 
-// requestProgress answers a client's request for progress: all its watches that are synced are told.
+// requestProgress sends a progress notification on each of the client's synced watches.
 func (w *watchServer) requestProgress(call *serverCall) {
 	for _, x := range slices.Clone(w.streams) {
 		if x.call.conn == call.conn && x.watcher != nil && x.watcher.Synced() {
@@ -164,8 +165,8 @@ func (w *watchServer) requestProgress(call *serverCall) {
 	call.answer(nil, nil)
 }
 
-// leaderSeen is called when the leader may have changed. The monitor looks once an election time-out, from the
-// member's start on, and ends streams that require a leader when it has found none three times in a row.
+// onLeaderChange starts the leader monitor if there is no leader. The monitor checks once per election timeout, counted
+// from the member's start. After three consecutive checks without a leader, it ends the streams that require one.
 func (w *watchServer) leaderSeen() {
 	s := w.server
 	if s.lead != 0 || w.monitor.Pending() {
@@ -181,7 +182,7 @@ func (w *watchServer) lookAgain() {
 	w.monitor = s.scope.AfterRun(wait, "leader monitor", w)
 }
 
-// Run is one look of the monitor.
+// Run performs one check of the leader monitor.
 func (w *watchServer) Run() {
 	s := w.server
 	if s.lead != 0 {
@@ -204,10 +205,10 @@ func (w *watchServer) Run() {
 	w.lookAgain()
 }
 
-// lastKey is the first key after a range; nil: there is none.
+// rangeEnd returns the first key after a range, or nil if the range is unbounded.
 func lastKey(key, end []byte) []byte {
 	switch {
-	case len(end) == 0: // one key
+	case len(end) == 0: // a single key
 		return append(bytes.Clone(key), 0)
 	case string(end) == "\x00":
 		return nil

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What scripts print, and how they exit, was recorded with bash 5 and the programs of Debian.
+// The expected output and exit statuses were recorded with bash 5 and Debian's utilities.
 func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 	text, err := os.ReadFile("testdata/bash.txt")
 	require.NoError(t, err)

@@ -8,15 +8,15 @@ import (
 	"ksim/internal/thorough"
 )
 
-// What would go on for ever, or fill the memory, while hardly any time passes ends with one message; so does what runs
-// inside itself. The shell stays.
+// A script that would loop forever, recurse endlessly or exhaust memory while almost no virtual time passes is
+// terminated with a single error message. The session remains usable.
 func TestWhatWouldNeverEndIsEnded(t *testing.T) {
 	const steps, processes, text, nesting = "ended after more than 300000 steps within a second; a loop wants a sleep",
 		"ended after more than 5000 processes within a second; a loop wants a sleep",
 		"ended after more than 64 MiB of text within a second; a loop wants a sleep",
 		"maximum nesting level exceeded (1000)"
 	const memory = "Killed: out of memory (more than 64 MiB of memory within a second)"
-	for script, want := range map[string]string{ // any order: independent
+	for script, want := range map[string]string{ // any order: the test cases are independent
 		"echo . ./g > g; . ./g":                nesting,
 		"f() { (f); }; f":                      nesting,
 		"g() { x=$(g); }; g":                   nesting,

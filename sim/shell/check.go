@@ -17,15 +17,15 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Issue is something wrong with a script, at a byte offset of its text.
+// Issue is a problem found in a script, with its byte offset in the script's text.
 type Issue struct {
 	Offset  int
 	Message string
 }
 
-// Check says what is wrong with a script as far as that can be known before it runs: syntax, what is not part of the
-// language, unknown commands, and what commands say of their arguments. Of the variables, it knows those of for loops
-// over plain words. Scripts that ran before it in the same shell may have defined more commands.
+// Check validates a script without running it. It reports syntax errors, unsupported shell features, unknown commands
+// and invalid arguments. The only variables it expands are those of for loops over literal words. The scripts in before
+// ran earlier in the same shell and may have defined functions or aliases.
 func Check(text string, s *spec.Cluster, before ...string) []Issue {
 	file, err := parse(text, nil)
 	if err != nil {
@@ -57,7 +57,7 @@ func Check(text string, s *spec.Cluster, before ...string) []Issue {
 			if len(node.Args) == 0 || defined[node.Args[0].Lit()] {
 				break
 			}
-			// A file that was sourced may define any command, but hardly ksim's own.
+			// A sourced file may define any command, but is unlikely to redefine fault.
 			if defined[anything] && node.Args[0].Lit() != "fault" {
 				break
 			}
@@ -74,7 +74,8 @@ func Check(text string, s *spec.Cluster, before ...string) []Issue {
 	return issues
 }
 
-// Calls reports whether a text calls a command that exists. Prose does not, nor does what is not a script.
+// Calls reports whether text invokes at least one known command. It returns false for prose and for text that does not
+// parse as a script.
 func Calls(text string) (found bool) {
 	file, err := parse(text, nil)
 	if err != nil {
@@ -90,7 +91,8 @@ func Calls(text string) (found bool) {
 	return found
 }
 
-// turns returns the variables that a command sees in each turn of the loops around it, as far as they are known.
+// loopBindings returns the loop variables that a command sees in each iteration of its enclosing for loops, where their
+// values are statically known.
 func turns(loops []*syntax.ForClause, node syntax.Node) []map[string]string {
 	all := []map[string]string{{}}
 	for _, loop := range loops {
@@ -104,7 +106,7 @@ func turns(loops []*syntax.ForClause, node syntax.Node) []map[string]string {
 			for _, item := range over.Items {
 				value, known := literal(item, variables)
 				if !known || strings.ContainsAny(value, " *?[{~") || len(next) > maxIssues {
-					return all // as without this loop
+					return all // the values are unknown, so ignore this loop and any inner ones
 				}
 				turn := maps.Clone(variables)
 				turn[over.Name.Value] = value
@@ -116,13 +118,14 @@ func turns(loops []*syntax.ForClause, node syntax.Node) []map[string]string {
 	return all
 }
 
-// maxIssues is how many issues of a script are looked for. chosen: more is no help, and each costs time.
+// maxIssues limits the number of issues reported for a script. A heuristic: more would not help the user, and each
+// takes time to find.
 const maxIssues = 100
 
-// anything stands for commands of files that a script reads.
+// sourcedCommands is the key that marks a script as sourcing a file, which may define arbitrary commands.
 const anything = "source"
 
-// define notes the functions and aliases of a script.
+// collectDefinitions adds the functions and aliases that script defines to names.
 func define(names map[string]bool, script string) {
 	if !strings.Contains(script, "(") && !strings.Contains(script, "function ") && !strings.Contains(script, "alias ") &&
 		!strings.Contains(script, "source ") && !strings.Contains(script, ". ") {
@@ -130,7 +133,7 @@ func define(names map[string]bool, script string) {
 	}
 	file, err := parse(script, nil)
 	if err != nil {
-		return // it is told of where it stands
+		return // the syntax error is reported when that script itself is checked
 	}
 	syntax.Walk(file, func(node syntax.Node) bool {
 		switch node := node.(type) {
@@ -153,7 +156,7 @@ func define(names map[string]bool, script string) {
 	})
 }
 
-// assigns reports whether a script gives a variable another value.
+// assignsVariable reports whether script contains an assignment to the named variable.
 func assigns(script syntax.Node, variable string) (found bool) {
 	syntax.Walk(script, func(node syntax.Node) bool {
 		assign, is := node.(*syntax.Assign)
@@ -175,7 +178,7 @@ func checkCall(node *syntax.CallExpr, s *spec.Cluster, variables map[string]stri
 	command, check := find(name), checkOf(name)
 	switch {
 	case strings.Contains(name, "/") || command == nil && slices.Contains(packages.Components(), name):
-		return nil // a file: whether it is there then, nobody knows before
+		return nil // the command is an executable file, whose existence is only known at run time
 	case command == nil:
 		return []Issue{{at(0), fmt.Sprintf("unknown command %q%s; ksim help commands  lists them", name,
 			program.Nearest(name, Names()))}}
@@ -197,8 +200,8 @@ func checkCall(node *syntax.CallExpr, s *spec.Cluster, variables map[string]stri
 	return issues
 }
 
-// checkOf returns what says what is wrong with arguments of a program that are known before the run, args[0] being the
-// program; nil: nothing can be said.
+// argumentChecker returns the function that statically validates the arguments of the named program, or nil if there is
+// none. In its arguments, args[0] is the program name.
 func checkOf(name string) func(args []string, s *spec.Cluster) []program.Issue {
 	switch name {
 	case "fault":
@@ -211,7 +214,8 @@ func checkOf(name string) func(args []string, s *spec.Cluster) []program.Issue {
 	return nil
 }
 
-// literal returns the text of a word, if it has no variables but these.
+// expandLiteral returns the text of a shell word. known is false if the word needs any expansion other than of the
+// given variables.
 func literal(w *syntax.Word, variables map[string]string) (text string, known bool) {
 	for _, part := range w.Parts {
 		switch part := part.(type) {
@@ -227,7 +231,7 @@ func literal(w *syntax.Word, variables map[string]string) (text string, known bo
 			text += inner
 		case *syntax.ParamExp:
 			value, known := variables[part.Param.Value]
-			short := len("$" + part.Param.Value) // or with braces; longer ones change the value
+			short := len("$" + part.Param.Value) // length of $name; forms longer than ${name} modify the value
 			if size := int(part.End().Offset() - part.Pos().Offset()); !known || size != short && size != short+len("{}") {
 				return "", false
 			}

@@ -19,7 +19,7 @@ import (
 	"ksim/sim/userland/shellutils"
 )
 
-// What every command here is made of, and what its users need to know of that.
+// Aliases for the types that commands are built from and that callers of this package need.
 type (
 	command = program.Program
 	call    = program.Call
@@ -30,7 +30,7 @@ type (
 // Home is the current user's home directory, the same on every machine.
 const Home = program.Home
 
-// commands lists all commands that can be typed.
+// commands returns all commands available in the shell.
 func commands() []*command {
 	short := *kubectl.Program()
 	short.Name = "k"
@@ -44,8 +44,8 @@ func commands() []*command {
 		[]*command{helpCommand()})
 }
 
-// editors are programs that need a person at a terminal. A prompt opens the person's own editor instead of them, so
-// here they only say what they say without a terminal (vim 9, nano 7).
+// editors returns stubs for vi, vim and nano. The interactive prompt opens the user's own editor instead, so the stubs
+// only print the error that the real programs (vim 9, nano 7) print without a terminal.
 func editors() []*command {
 	const noTerminal = "Vim: Warning: Output is not to a terminal\nVim: Warning: Input is not from a terminal\n" +
 		"Vim: Error reading input, exiting...\nVim: Finished."
@@ -57,7 +57,8 @@ func editors() []*command {
 	return list
 }
 
-// refused lists programs that make no sense here, with what to use in their place.
+// unsupportedCommands returns stubs for programs that ksim does not model. Each fails with a suggestion of what to use
+// instead.
 func refused() []*command {
 	var list []*command
 	for _, r := range [][2]string{
@@ -82,7 +83,8 @@ func refused() []*command {
 	return list
 }
 
-// finder returns what finds the commands of a cluster's shells: as find, which makes all of them each time.
+// commandFinder returns a function that looks up commands by name. Unlike findCommand, which rebuilds the command list
+// on every call, it uses a map cached per cluster.
 func finder(cluster Cluster) func(name string) *command {
 	type key struct{}
 	byName := cluster.Kernel().Memo(key{}, func() any {
@@ -102,6 +104,7 @@ func finder(cluster Cluster) func(name string) *command {
 	}
 }
 
+// findCommand returns the command with the given name, or nil.
 func find(name string) *command {
 	if kubectl.IsRelease(name) {
 		name = "kubectl"
@@ -114,7 +117,7 @@ func find(name string) *command {
 	return nil
 }
 
-// Names returns the names of all commands, sorted.
+// CommandNames returns the names of all commands, sorted.
 func Names() []string {
 	var names []string
 	for _, c := range commands() {
@@ -124,7 +127,7 @@ func Names() []string {
 	return names
 }
 
-// CommandList returns usage and help of every command, for a page of 80 columns.
+// CommandList returns the usage and help text of every command, formatted for 80 columns.
 func CommandList() string {
 	var b strings.Builder
 	for _, c := range commands() {
@@ -133,7 +136,7 @@ func CommandList() string {
 	return b.String()
 }
 
-// entry explains one command of a list: its usage, and its help below.
+// helpEntry formats one command for a help listing: its usage line, with the help text below.
 func entry(usage, help string) string { return fmt.Sprintf("  %s\n      %s\n", usage, help) }
 
 func helpCommand() *command {
@@ -153,7 +156,7 @@ func helpCommand() *command {
 
 func explanation(c *command) string { return fmt.Sprintf("Usage: %s\n  %s\n", c.Usage, c.Help) }
 
-// explained gives programs the option --help.
+// withHelpFlag adds support for --help to each of the programs and returns them.
 func explained(programs ...*command) []*command {
 	for _, p := range programs {
 		run := p.Run

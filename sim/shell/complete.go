@@ -14,7 +14,7 @@ import (
 	"ksim/sim/userland/bash"
 )
 
-// Complete says how a line may go on: words that may stand in place of its last one, which begins at a byte offset.
+// Complete returns the tab completions for the last word of line, and the byte offset at which that word starts.
 func (s *Session) Complete(line string) (at int, words []string) {
 	at = strings.LastIndexAny(line, " \t|;&") + 1
 	begun := line[at:]
@@ -38,7 +38,8 @@ func (s *Session) Complete(line string) (at int, words []string) {
 	return at, words
 }
 
-// candidates are the words that may follow others in place of one that is begun.
+// completionCandidates returns the words that may follow the words in before. prefix is the partial word being
+// completed.
 func (s *Session) candidates(before []string, begun string) []string {
 	if len(before) == 0 {
 		return Names()
@@ -73,7 +74,8 @@ func (s *Session) candidates(before []string, begun string) []string {
 
 var flag = regexp.MustCompile(`--?[a-z]+[a-z-]*`)
 
-// afterFault are the words that may follow fault: its verbs, then the targets of each, and its flags.
+// completeFault returns completion candidates for the fault command: its verbs, then the targets and flags of the given
+// verb.
 func (s *Session) afterFault(before []string, begun string, machines []string) []string {
 	if len(before) == 0 {
 		return slices.DeleteFunc(verbNames(), func(verb string) bool { return !allows(admin.Of(s.Environment), verb) })
@@ -98,14 +100,14 @@ func (s *Session) afterFault(before []string, begun string, machines []string) [
 			return append(words, "pod/")
 		}
 	}
-	done := begun[:strings.LastIndexByte(begun, ',')+1] // of several with commas
+	done := begun[:strings.LastIndexByte(begun, ',')+1] // the targets already typed in a comma-separated list
 	for _, target := range append(machines, s.groups()...) {
 		words = append(words, done+target)
 	}
 	return words
 }
 
-// groups are the targets of faults that may stand for several machines.
+// groupTargets returns the fault targets that select machines by zone, role or leadership instead of by name.
 func (s *Session) groups() []string {
 	spec, words := admin.Of(s.Environment).Spec(), []string(nil)
 	for _, m := range spec.Machines() {
@@ -117,7 +119,7 @@ func (s *Session) groups() []string {
 		"holder/kube-controller-manager", "holder/kube-scheduler")
 }
 
-// files completes a path on the machine.
+// completePath returns the completions of a file path on the session's machine.
 func (s *Session) files(begun string) []string {
 	dir := begun[:strings.LastIndex(begun, "/")+1]
 	var words []string
@@ -133,10 +135,11 @@ func (s *Session) files(begun string) []string {
 	return words
 }
 
-// Closed reports whether the last script has ended the session with exit.
+// Closed reports whether the last script ended the session with exit.
 func (s *Session) Closed() bool { return s.closed }
 
-// Commands splits a script into what one would type at a prompt, one after the other; rest is what has no end yet.
+// SplitCommands splits a script into the commands that a user would enter one by one at a prompt. rest is an incomplete
+// command at the end of the text, if any.
 func Commands(text string) (commands []string, rest string) {
 	text = withoutPrompts(text)
 	begin := 0
@@ -158,7 +161,7 @@ func Commands(text string) (commands []string, rest string) {
 			tries, closing = tries+1, closingOf(err)
 			continue
 		}
-		if err != nil || len(file.Stmts) > 0 { // else it is a comment
+		if err != nil || len(file.Stmts) > 0 { // skip lines that contain only a comment
 			commands = append(commands, strings.TrimRight(command, "\n"))
 		}
 		begin = at
@@ -168,13 +171,14 @@ func Commands(text string) (commands []string, rest string) {
 	return commands, text[begin:]
 }
 
-// maxTries is how often the end of a command is looked for. chosen: each try parses it from its beginning; what has no
-// end by then is one command with all that follows.
+// maxParseAttempts limits how often SplitCommands tries to find the end of one command. A heuristic: each attempt
+// parses the command from its start. After the limit, all remaining text is treated as one command.
 const maxTries = 300
 
 var closings = regexp.MustCompile("(?:closing quote|here-document|must end with|with) [`\"](.+)[`\"]$")
 
-// closingOf returns the text that must come before an incomplete command can end; "" if that is not known.
+// expectedClosingToken returns the token that a parse error says is needed to complete the command, or "" if it is
+// unknown.
 func closingOf(err error) string {
 	var wrong syntax.ParseError
 	if errors.As(err, &wrong) {

@@ -8,7 +8,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Tools returns the programs of administrators that containers have, too.
+// Tools returns the administrator's programs that are also available inside containers.
 func Tools(cluster Cluster) containerd.Tools {
 	known := finder(cluster)
 	return containerd.Tools{Host: admin.HostOf(cluster), OfMachine: known, Find: func(name string) *program.Program {

@@ -1,15 +1,14 @@
-// Package shell is the command language: what one types into a simulated cluster, in scenarios, drills and at the
-// prompt.
+// Package shell runs the commands that users type into a simulated cluster, in scenarios, in drills and at the prompt.
 //
-// It models a shell session on a machine (quoting, variables, command substitution, && || ; pipes, redirection to the
-// machine's own files, if, for, while, names with * and ?) and the programs that people run in it, most of them in
-// packages of their own: kubectl, coreutils and others. `fault` is the outside world.
+// It models a login session on a machine, including ssh and scp, and assembles the programs available in it. The shell
+// language is implemented in sim/userland/bash, and most programs (kubectl, coreutils and others) have packages of
+// their own. The `fault` command injects faults from outside the simulated world.
 //
-// It leaves out functions, case, arithmetic commands, job control; each is an error that says so.
+// Shell syntax that the interpreter does not support (see bash.Unsupported) is reported as an error.
 //
-// What always holds: a command sees only what it would see on its machine (its files, its network), takes virtual
-// time, and ends with the exit status and the messages of the real program; `fault` alone reaches past that.
+// A command sees only the files and network of its own machine, takes virtual time, and produces the exit status and
+// messages of the real program. Only `fault` reaches beyond its machine.
 //
-// It is driven by processes: a script runs as one, in the lifetime of its machine. Start reading at Session.Run, then
-// commands.
+// Each script runs as a simulated process that ends when its machine goes down. Start reading at Session.Run, then at
+// the function commands.
 package shell

@@ -15,10 +15,10 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// FaultList returns usage and help of every fault, for a page of 80 columns.
+// FaultList returns the usage and help text of every fault verb, formatted for 80 columns.
 func FaultList() string { return faultList(nil) }
 
-// faultList is FaultList for the shells of a cluster.
+// faultList is like FaultList, but includes only the verbs that the cluster allows.
 func faultList(cluster Cluster) string {
 	var b strings.Builder
 	for _, v := range faultKinds {
@@ -29,7 +29,7 @@ func faultList(cluster Cluster) string {
 	return b.String()
 }
 
-// allows reports whether a verb works in the shells of a cluster.
+// isVerbAllowed reports whether the cluster's shells may use the given fault verb.
 func allows(cluster Cluster, verb string) bool {
 	supervisor, ok := cluster.(admin.Supervisor)
 	return !ok || supervisor.Allows(verb)
@@ -115,14 +115,14 @@ func (p *parsedFault) parse(args []string) error {
 	return nil
 }
 
-// Fault is a fault as it was typed, for programs that translate it.
+// Fault is a parsed fault command, for callers that translate it into another format.
 type Fault struct {
 	Verb    string
 	Targets []string
 	Length  time.Duration
 }
 
-// ParseFault reads the words of a command, from "fault" on.
+// ParseFault parses a fault command line, where args[0] is "fault". ok is false if the arguments are invalid.
 func ParseFault(args []string) (f Fault, ok bool) {
 	p, issue := parseFault(args)
 	if issue != nil {
@@ -131,7 +131,8 @@ func ParseFault(args []string) (f Fault, ok bool) {
 	return Fault{Verb: p.kind.name, Targets: p.targets, Length: p.options.duration}, true
 }
 
-// protectNegative marks durations below zero, which a flag parser would take for flags unless they follow one.
+// protectNegative prefixes negative durations with a marker so that the flag parser does not mistake them for flags.
+// Flag values are left unchanged.
 func protectNegative(args []string) (marked []string, mark string) {
 	mark = "\x00"
 	for i, a := range args {
@@ -179,7 +180,7 @@ func (p *parsedFault) parseValue(text string) (err error) {
 	return nil
 }
 
-// ParseShare reads a share as 0.01 or 1% in millionths.
+// ParseShare parses a fraction such as 0.01 or 1% and returns it in parts per million.
 func ParseShare(text string) (millionths int64, err error) {
 	number, percent := strings.CutSuffix(text, "%")
 	q, err := resource.ParseQuantity(number)
@@ -230,7 +231,7 @@ func checkFault(args []string, s *spec.Cluster) []program.Issue {
 	return issues
 }
 
-// checkTarget says what is wrong with a target, "" if nothing is.
+// checkTarget returns an error message if t is not a valid target for the verb, or "" if it is.
 func checkTarget(v *faultKind, t string, s *spec.Cluster) string {
 	component, machine, ok := strings.Cut(t, "@")
 	switch {
@@ -265,6 +266,7 @@ func checkTarget(v *faultKind, t string, s *spec.Cluster) string {
 	return unknownTarget(machine, s)
 }
 
+// checkMachineTarget returns an error message if t names no machine or group in the cluster, or "" if it does.
 func unknownTarget(t string, s *spec.Cluster) string {
 	kind, name, grouped := strings.Cut(t, "/")
 	var machines, zones []string

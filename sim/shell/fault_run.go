@@ -11,7 +11,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// runFault does a fault. What is wrong with one target does not keep the others from theirs; the status is 1 then.
+// runFault implements the fault command. If it fails for one target, it still processes the others and then exits with
+// status 1.
 func runFault(c *call) int {
 	if len(c.Args) == 2 && (c.Args[1] == "--help" || c.Args[1] == "help") {
 		c.Printf("%s", faultList(admin.Of(c.Env)))
@@ -100,7 +101,7 @@ func (p *parsedFault) injectInto(cluster Cluster, name string) error {
 	return nil
 }
 
-// resolveAll resolves several targets, each machine once.
+// resolveAll resolves several targets to a list of machines without duplicates.
 func (p *parsedFault) resolveAll(cluster Cluster, targets []string) ([]string, error) {
 	var all []string
 	for _, t := range targets {
@@ -117,7 +118,7 @@ func (p *parsedFault) resolveAll(cluster Cluster, targets []string) ([]string, e
 	return all, nil
 }
 
-// named returns the machines that a target names now.
+// selectMachines returns the machines that a target selects at this moment.
 func named(cluster Cluster, t string) ([]string, error) {
 	kind, name, grouped := strings.Cut(t, "/")
 	var machines []string
@@ -144,7 +145,7 @@ func named(cluster Cluster, t string) ([]string, error) {
 		}
 	case kind == "holder":
 		holder := cluster.World().Holder(name)
-		if _, examines := cluster.(*admin.Examination); examines { // anybody may have written into the lock
+		if _, examines := cluster.(*admin.Examination); examines { // the examinee may have edited the Lease, so verify its holder
 			leaders := cluster.World().Leaders(name)
 			if !slices.Contains(leaders, holder) {
 				holder = strings.Join(leaders[:min(len(leaders), 1)], "")

@@ -7,13 +7,14 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// isMovingTarget reports whether a target names another machine soon after a fault has hit it, as etcd/leader does.
+// isMovingTarget reports whether the target, like etcd/leader, can select a different machine soon after a fault hits
+// it.
 func isMovingTarget(target string) bool {
 	return strings.HasPrefix(target, "etcd/") || strings.HasPrefix(target, "holder/")
 }
 
-// resolve returns the machines that a target names. For start, heal and lose-disk, a moving target means the machines
-// that still have a fault that was injected by that name.
+// resolve returns the machines that a target selects. For start, heal and lose-disk, a moving target selects the
+// machines that are still affected by a fault injected under that target name.
 func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) {
 	if !isMovingTarget(target) {
 		return named(cluster, target)
@@ -47,7 +48,7 @@ func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) 
 	}
 }
 
-// victimsOf returns the machines that were crashed, and those with a fault that heal ends.
+// splitVictims separates the crashed machines from those with a fault that heal removes.
 func victimsOf(victims []truth.Victim) (crashed, impaired []string) {
 	for _, victim := range victims {
 		if victim.Crashed {
@@ -59,8 +60,9 @@ func victimsOf(victims []truth.Victim) (crashed, impaired []string) {
 	return crashed, impaired
 }
 
-// forgetRecoveredVictims forgets the machines whose fault has ended. It inspects the machines, because a fault can end
-// in many ways: by the machine's own name, by a heal of the other end of a link, by a corrected clock.
+// forgetRecoveredVictims removes the victims whose fault has ended. It inspects the machines because a fault can end in
+// many ways: through a command that names the machine directly, a heal of the other end of a link, or a corrected
+// clock.
 func forgetRecoveredVictims(cluster Cluster) {
 	recovered := func(victim truth.Victim) bool {
 		machine := cluster.Machine(victim.Machine)
@@ -70,7 +72,7 @@ func forgetRecoveredVictims(cluster Cluster) {
 		return !machine.Impaired()
 	}
 	victims := cluster.Faults().Victims()
-	for target, list := range victims { // any order: each target has its own list
+	for target, list := range victims { // any order: each target's victim list is filtered independently
 		victims[target] = slices.DeleteFunc(list, recovered)
 	}
 }

@@ -23,7 +23,7 @@ func TestSidesOfAPipeRunSideBySide(t *testing.T) {
 		{script: "sleep 5 | echo first; date +%S", stdout: "first\n05\n"},
 		{script: "echo a > f; tail -f f | head -2 & sleep 1; echo b >> f; wait; date +%S", stdout: "a\nb\n01\n"},
 		{script: "timeout 3 watch -t -n 1 date +%S | grep .", stdout: "00\n01\n02\n"},
-		{script: "(sleep 9 & echo now) | cat; date +%S", stdout: "now\n09\n"}, // the pipe ends with its last writer
+		{script: "(sleep 9 & echo now) | cat; date +%S", stdout: "now\n09\n"}, // the pipe closes when its last writer exits
 	} {
 		l := newLab()
 		got := l.typed(t, NewSession(l, "admin"), test.script)
@@ -57,7 +57,7 @@ func TestJobsRunInTheBackground(t *testing.T) {
 	}
 }
 
-// started runs a script for some time.
+// startScript starts a script and advances virtual time by length. The returned function fetches the script's result.
 func (l *lab) started(t *testing.T, s *Session, text string, length time.Duration) func() Result {
 	t.Helper()
 	done := s.Run(text)
@@ -102,7 +102,8 @@ func TestAPromptTellsOfItsJobs(t *testing.T) {
 	assert.Empty(t, l.typed(t, session, "jobs").Stdout)
 }
 
-// wait -n without a job that could end would wait for ever. The statuses are those of bash 5.2.
+// wait -n must return jobs that have already finished, and must not block when no job is left. The exit statuses are
+// those of bash 5.2.
 func TestWaitForTheNextJobTakesThoseThatHaveEnded(t *testing.T) {
 	l := newLab()
 	script := "true & sleep 1; wait -n; echo $?; (exit 3) & (exit 4) & sleep 1; wait -n; echo $?; wait -n; echo $?; " +
@@ -110,7 +111,7 @@ func TestWaitForTheNextJobTakesThoseThatHaveEnded(t *testing.T) {
 	assert.Equal(t, Result{Stdout: "0\n3\n4\n127\n"}, l.typed(t, NewSession(l, "admin"), script))
 }
 
-// SECONDS counts from a shell's first command, not from when somebody first looked at its prompt.
+// SECONDS counts from a shell's first command, not from when the session was created.
 func TestSecondsCountFromTheFirstCommand(t *testing.T) {
 	l := newLab()
 	s := NewSession(l, "admin")

@@ -14,11 +14,11 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models ssh (openssh 9) between machines: a command there, or a login after which everything is typed there until
-// `exit`. Leaves out: keys, users, options, and that a connection which is cut while a command works hangs.
+// Models ssh (openssh 9) between machines: running a remote command, or an interactive login that lasts until `exit`.
+// Leaves out: keys, users, options, and the hang when a connection is cut while a command is running.
 
-// Times of ssh. chosen: keys are exchanged within about that time on a small machine; ARP gives up a machine that is
-// off after three tries a second apart; tcp_syn_retries is 6, which is 127 s.
+// Delays of ssh. These are estimates, not measurements: sshHandshake is the key exchange on a small machine. ARP gives
+// up on a powered-off machine after three attempts one second apart. tcp_syn_retries is 6, which amounts to 127s.
 const (
 	sshHandshake  = 200 * time.Millisecond
 	arpGivesUp    = 3 * time.Second
@@ -34,14 +34,15 @@ func sshCommand() *command {
 	}
 }
 
-// withoutOptions returns the arguments from the machine on; nil, and an option, when that one is not modelled.
+// skipSSHOptions returns the arguments from the host name on. If it finds an option that is not modeled, it returns nil
+// and that option.
 func withoutOptions(args []string) (rest []string, wrong string) {
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		switch {
 		case slices.Contains([]string{"-t", "-tt", "-T", "-q", "-n"}, args[0]):
 			args = args[1:]
 		case args[0] == "-o" && len(args) > 1, args[0] == "-i" && len(args) > 1:
-			args = args[2:] // options of host keys and identities decide nothing here: every machine lets root in
+			args = args[2:] // host key and identity options have no effect: every machine accepts root logins
 		default:
 			return nil, args[0]
 		}
@@ -82,7 +83,7 @@ func runSSH(c *call) int {
 	if status := connect(c, name); status != 0 {
 		return status
 	}
-	name = admin.Of(c.Env).Machine(name).Name // a shared address is that of one of them
+	name = admin.Of(c.Env).Machine(name).Name // resolve a shared address to the machine that serves it
 	if slices.Contains(options, "-n") {
 		c.Stdin = program.Text("")
 	}
@@ -92,7 +93,7 @@ func runSSH(c *call) int {
 	case command == "" && c.Stdin.Terminal():
 		c.Login = &program.Login{Env: there, Farewell: "logout\n" + farewell}
 		return 0
-	case command == "": // sshd starts the shell of who logs in, which reads what comes
+	case command == "": // without a command, sshd starts a login shell that reads stdin
 		command = "bash -l"
 		if !slices.ContainsFunc(options, func(o string) bool { return o == "-T" || o == "-q" }) {
 			c.Failf(0, "Pseudo-terminal will not be allocated because stdin is not a terminal.")
@@ -102,7 +103,7 @@ func runSSH(c *call) int {
 	if err != nil {
 		return c.Failf(program.ExitUsage, "bash: %v", err)
 	}
-	held, released := 0, sim.Signal{} // the connection stays open as long as a job there may write to it
+	held, released := 0, sim.Signal{} // the connection stays open while a remote background job can still write to it
 	streams := c.OnHold(func() func() {
 		held++
 		return func() {
@@ -112,17 +113,18 @@ func runSSH(c *call) int {
 	})
 	session := sessionIn(there)
 	status := session.visit(c.Proc, streams, file.Stmts)
-	if shell := session.inner; shell != nil { // ssh -t MACHINE sudo -i
+	if shell := session.inner; shell != nil { // the command opened an interactive shell, as in: ssh -t MACHINE sudo -i
 		c.Login = &program.Login{Env: shell.Environment, Farewell: shell.login.Farewell + farewell}
 	}
 	for held > 0 && there.Machine.Up() {
-		released.Wait(c.Proc, time.Second) // a machine that loses power releases nothing
+		released.Wait(c.Proc, time.Second) // poll, because jobs on a machine that loses power never release the streams
 	}
-	c.Stdin.Skip() // ssh reads on, whether the command there does or not: a loop over lines needs ssh -n
+	c.Stdin.Skip() // ssh consumes stdin even if the remote command does not, so a read loop needs ssh -n
 	return status
 }
 
-// connect reaches port 22 of a machine or says why not; it returns ssh's exit status then.
+// connectSSH simulates connecting to port 22 of the named machine. It returns 0 on success; otherwise it prints ssh's
+// error and returns ssh's exit status.
 func connect(c *call, name string) int {
 	to := admin.Of(c.Env).Machine(name)
 	if to == nil {
@@ -136,14 +138,15 @@ func connect(c *call, name string) int {
 	case to.Frozen() || !dc.Reaches(c.Env.Machine, to) || !dc.Reaches(to, c.Env.Machine):
 		c.Proc.Sleep(synRetriesEnd)
 		return c.Failf(sshFailed, "ssh: connect to host %s port 22: Connection timed out", name)
-	case !to.Booted() || to.Stopping(): // sshd is a service like the others
+	case !to.Booted() || to.Stopping(): // sshd does not listen during boot or shutdown
 		return c.Failf(sshFailed, "ssh: connect to host %s port 22: Connection refused", name)
 	}
 	c.Proc.Sleep(sshHandshake)
 	return 0
 }
 
-// visit runs statements on the session's machine while p waits at another, and returns the exit status.
+// runRemote runs statements on the session's machine while process p waits on the calling machine. It returns their
+// exit status.
 func (s *Session) visit(p *sim.Proc, streams program.Streams, list []*syntax.Stmt) int {
 	if !s.Machine.Booted() {
 		return s.lost(streams)

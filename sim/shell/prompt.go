@@ -9,13 +9,15 @@ import (
 	"ksim/sim/userland/bash"
 )
 
-// parse reads a script as it stands on a page, with prompts. vars are those of the shell that will run it.
+// parseScript parses a script that may contain pasted shell prompts. vars are the variables of the shell that will run
+// it.
 func parse(text string, vars map[string]expand.Variable) (*syntax.File, error) {
 	return bash.Parse(quoteConditions(withoutPrompts(text)), vars)
 }
 
-// withoutPrompts blanks the prompts of a pasted script, so that offsets stay. `$ ` is one wherever a line begins with
-// it. `# ` begins a comment, and is a prompt where the whole text has nothing else that would be a command.
+// blankPrompts replaces the prompts in a pasted script with spaces, which preserves byte offsets. A leading `$ ` is
+// always a prompt. A leading `# ` starts a comment, and is treated as a root prompt only if the text contains no other
+// command.
 func withoutPrompts(text string) string {
 	lines := strings.SplitAfter(text, "\n")
 	rootPrompts := len(text) > 0
@@ -38,8 +40,8 @@ func withoutPrompts(text string) string {
 
 const waitUntil = "wait until "
 
-// quoteConditions makes one word of what stands behind `wait until`: conditions have quotes, parentheses and && of
-// their own.
+// quoteConditions quotes the text after `wait until` as a single word, because conditions contain their own quotes,
+// parentheses and &&.
 func quoteConditions(text string) string {
 	if !strings.Contains(text, waitUntil) {
 		return text
@@ -54,7 +56,7 @@ func quoteConditions(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// begins reports whether a line begins with a command, after variables for it.
+// startsWithCommand reports whether line starts with a known command, ignoring leading variable assignments.
 func begins(line string) bool {
 	for _, word := range strings.Fields(line) {
 		if name, _, assigns := strings.Cut(word, "="); assigns && syntax.ValidName(name) {

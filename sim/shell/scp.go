@@ -10,8 +10,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models scp (openssh 9): files of one machine copied to another. Leaves out: patterns of remote files, the
-// time that the bytes take.
+// Models scp (openssh 9): copying files between machines. Leaves out: wildcards in remote paths, and transfer time.
 
 func scpCommand() *command {
 	return &command{Name: "scp", Usage: "scp FILE... MACHINE:[PATH]", Help: "copy files to or from another machine",
@@ -21,7 +20,7 @@ func scpCommand() *command {
 func runSCP(c *call) int {
 	f := pflag.NewFlagSet("scp", pflag.ContinueOnError)
 	recursive := f.BoolP("recursive", "r", false, "")
-	for _, letter := range []string{"p", "q", "C", "B", "3", "O"} { // they change nothing of what arrives
+	for _, letter := range []string{"p", "q", "C", "B", "3", "O"} { // accepted but ignored: these flags do not affect the copied content
 		f.BoolP("flag-"+letter, letter, false, "")
 	}
 	f.StringP("identity", "i", "", "")
@@ -54,7 +53,7 @@ func runSCP(c *call) int {
 	return status
 }
 
-// copyTo copies a file, or all of a directory, to another machine; false: it has said what is wrong.
+// copyTo copies a file or directory tree to another machine. On failure it prints an error and returns false.
 func copyTo(c *call, from *program.Environment, file string, to *program.Environment, into string) bool {
 	source, disk := from.Machine.Disk(), to.Machine.Disk()
 	content, err := source.Read(file)
@@ -78,7 +77,8 @@ func copyTo(c *call, from *program.Environment, file string, to *program.Environ
 	return err == nil
 }
 
-// place finds the machine and the file that an argument names: [[USER@]MACHINE:]PATH.
+// resolveSCPPath parses [[USER@]MACHINE:]PATH and connects to the machine. It returns the machine's environment, the
+// absolute path, and a nonzero exit status on failure.
 func place(c *call, arg string) (*program.Environment, string, int) {
 	name, file, remote := strings.Cut(arg, ":")
 	if !remote || strings.Contains(name, "/") {

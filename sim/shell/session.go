@@ -14,38 +14,38 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Session is a shell on a machine: its environment lasts from one Run to the next, and over reboots.
+// Session is a shell session on a machine. Its environment persists across calls to Run and across reboots.
 type Session struct {
 	*bash.Shell
-	// Live gets all output as it comes; nil: nobody watches.
+	// Live, if not nil, receives all output as it is written.
 	Live *Live
-	// Late gets what the jobs of a script write after its end; nil: nobody asks for that.
+	// OnJobOutput, if not nil, receives the output that background jobs write after their script has ended.
 	Late func(text string, isError bool)
 
-	inner   *Session       // where ssh without a command, or another shell, has led
-	login   *program.Login // that has opened this one inside another; nil: it is in no other
-	closed  bool           // exit was typed, or the connection is lost
+	inner   *Session       // the nested session opened by an interactive ssh or shell, if any
+	login   *program.Login // the login that opened this nested session; nil for a top-level session
+	closed  bool           // exit was typed, or the connection was lost
 	running *script
 }
 
-// Live is where output goes while a command works, and who types what it reads.
+// LiveIO connects a running command to a user's terminal: it streams the output and supplies typed input.
 type Live struct {
 	Stdout, Stderr io.Writer
-	Typist         func() (line string, more bool) // as for program.Keyboard; nil: nobody
+	Typist         func() (line string, more bool) // supplies typed input, see program.Keyboard; nil if there is none
 }
 
-// Result is how a script ended.
+// Result is the exit status and output of a script.
 type Result struct {
 	Exit           int
 	Stdout, Stderr string
 }
 
-// NewSession opens a shell on a machine that exists.
+// NewSession opens a shell on the named machine, which must exist.
 func NewSession(cluster admin.Cluster, machine string) *Session {
 	return sessionIn(admin.NewEnvironment(cluster, machine))
 }
 
-// Twin returns a second terminal in the same place, wherever ssh has led.
+// Fork returns a second session with the same machine and environment, including any nested ssh sessions.
 func (s *Session) Twin() *Session {
 	twin := &Session{Shell: s.Shell.Twin(), Live: s.Live, login: s.login}
 	if s.inner != nil {
@@ -58,7 +58,7 @@ func sessionIn(env *program.Environment) *Session {
 	return &Session{Shell: bash.New(env, finder(admin.Of(env)))}
 }
 
-// sessionOf opens the shell that a program has led to.
+// newLoginSession opens the nested session that a program such as ssh or su has requested.
 func sessionOf(login *program.Login) *Session {
 	s := sessionIn(login.Env)
 	s.login = login
@@ -68,7 +68,8 @@ func sessionOf(login *program.Login) *Session {
 	return s
 }
 
-// leave does what follows the end of a shell inside this one.
+// finishLogin runs after a nested session has ended: it prints the logout message, calls the login's exit hook and runs
+// its follow-up script.
 func (s *Session) leave(p *sim.Proc, from *program.Login, io program.Streams) {
 	if from.Env.Machine.Up() && s.Status != sshFailed {
 		fmt.Fprint(io.Stderr, from.Farewell)
@@ -81,23 +82,23 @@ func (s *Session) leave(p *sim.Proc, from *program.Login, io program.Streams) {
 	}
 }
 
-// Exit statuses: ssh's own errors (ssh(1)), and a command that Ctrl-C has ended (128 + SIGINT).
+// Exit statuses for errors of ssh itself (see ssh(1)) and for a command interrupted by Ctrl-C (128 + SIGINT).
 const (
 	sshFailed   = 255
 	interrupted = 130
 )
 
-// script is a text that runs.
+// scriptRun is the state of one execution of a script.
 type script struct {
 	out, errs output
 	screen    screen
-	failed    []*syntax.Stmt // its top-level commands whose exit status was not 0
+	failed    []*syntax.Stmt // the top-level commands that exited with a nonzero status
 	done      *sim.Future[Result]
 	scope     *sim.Scope
-	stopped   bool // by Ctrl-C
+	stopped   bool // the script was stopped with Ctrl-C
 }
 
-// screen is what a terminal shows: both streams of a script, a text for each of its commands.
+// screen holds what a terminal shows for a script: one buffer per command, with stdout and stderr interleaved.
 type screen []*bytes.Buffer
 
 func (s *screen) next() { *s = append(*s, &bytes.Buffer{}) }
@@ -109,12 +110,12 @@ func (s *screen) show(b []byte) {
 	(*s)[len(*s)-1].Write(b)
 }
 
-// output is the terminal, as far as a script writes to it.
+// terminalWriter is the stdout or stderr of a script when it is connected to the terminal.
 type output struct {
 	text  bytes.Buffer
 	both  *screen
-	live  io.Writer    // nil: nobody watches
-	late  func(string) // nil: nobody asks for it
+	live  io.Writer    // receives output as it is written; may be nil
+	late  func(string) // receives output written after the script has ended; may be nil
 	ended bool
 }
 
@@ -132,7 +133,7 @@ func (o *output) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Terminal tells programs what it is.
+// Terminal marks the writer as a terminal for programs that check for one.
 func (o *output) Terminal() {}
 
 func (s *Session) newScript() *script {
@@ -153,8 +154,8 @@ func (s *script) end(status int) {
 	s.done.Resolve(Result{status, s.out.text.String(), s.errs.text.String()}, nil)
 }
 
-// Run starts a script of one or more lines; the future resolves when it has ended. It runs in the lifetime of the
-// session's machine: if that is off, or ends before the script, the script has failed as a lost ssh connection does.
+// Run starts a script of one or more lines and returns a future that resolves when the script ends. If the session's
+// machine is off or goes down first, the script fails like a lost ssh connection.
 func (s *Session) Run(text string) *sim.Future[Result] {
 	run := s.newScript()
 	s.running = run
@@ -162,7 +163,7 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 	if s.Live != nil && s.Live.Typist != nil {
 		streams.Stdin = program.Keyboard(s.Live.Typist)
 	}
-	say := func(text string) { _, _ = io.WriteString(streams.Stderr, text) } // a buffer takes everything
+	say := func(text string) { _, _ = io.WriteString(streams.Stderr, text) } // writes to a buffer cannot fail
 	if s.Prompt {
 		at := s.innermost()
 		at.Typed = append(at.Typed, text)
@@ -207,7 +208,7 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 	return run.done
 }
 
-// script runs what is typed: here, or where ssh has led.
+// runStatements runs each statement in this shell, or in the nested session if one is open.
 func (s *Session) script(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	s.Exited = false
 	cause := p.Kernel().Cause()
@@ -240,8 +241,8 @@ func (s *Session) script(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	}
 }
 
-// Screen is what a terminal showed of the last script, both streams in the order of time: a text for each command that
-// was reached.
+// Screen returns what a terminal showed for the last script: one string per executed command, with stdout and stderr
+// interleaved in order.
 func (s *Session) Screen() []string {
 	var texts []string
 	for _, text := range s.running.screen {
@@ -256,13 +257,13 @@ func (s *Session) FailedCommands() []string {
 	var commands []string
 	for _, statement := range s.running.failed {
 		var text strings.Builder
-		_ = syntax.NewPrinter(syntax.SingleLine(true)).Print(&text, statement) // a Builder takes everything
+		_ = syntax.NewPrinter(syntax.SingleLine(true)).Print(&text, statement) // writes to a Builder cannot fail
 		commands = append(commands, text.String())
 	}
 	return commands
 }
 
-// Interrupt ends what runs, as Ctrl-C does; its exit status is 130.
+// Interrupt stops the running script, like Ctrl-C. The script exits with status 130.
 func (s *Session) Interrupt() {
 	run := s.running
 	if run == nil || run.done.Done() || run.scope == nil {
@@ -275,10 +276,10 @@ func (s *Session) Interrupt() {
 	run.scope.Kill("interrupted")
 }
 
-// Nested reports whether a command typed now would run in a shell inside this one, to which exit leads back.
+// Nested reports whether a nested shell is open, so that exit would return to this session instead of ending it.
 func (s *Session) Nested() bool { return s.inner != nil }
 
-// innermost is the shell that a command typed now would run in.
+// innermost returns the most deeply nested session, in which the next command would run.
 func (s *Session) innermost() *Session {
 	for s.inner != nil {
 		s = s.inner
@@ -286,23 +287,24 @@ func (s *Session) innermost() *Session {
 	return s
 }
 
-// At returns the machine that a command typed now would run on, and its directory there as a prompt shows it.
+// Location returns the machine on which the next command would run, and the working directory as a prompt shows it.
 func (s *Session) At() (machine, dir string) {
 	s = s.innermost()
 	dir = s.Dir
 	if rest, ok := strings.CutPrefix(dir, Home); ok {
 		dir = "~" + rest
 	}
-	if s.HostPath != nil { // in a container
+	if s.HostPath != nil { // the shell runs in a container
 		return s.Lookup("HOSTNAME"), dir
 	}
 	return s.Machine.Name, dir
 }
 
-// Variable returns a variable as a command typed now would see it; "": it is not set.
+// Variable returns the value of a shell variable as the next command would see it, or "" if it is unset.
 func (s *Session) Variable(name string) string { return s.innermost().Lookup(name) }
 
-// onlyFaults reports whether a script asks nothing of the machine that it is typed on.
+// hasOnlyFaults reports whether a script consists only of fault commands, which do not need the session's machine to be
+// up.
 func onlyFaults(file *syntax.File) bool {
 	for _, stmt := range file.Stmts {
 		call, ok := stmt.Cmd.(*syntax.CallExpr)

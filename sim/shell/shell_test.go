@@ -21,7 +21,7 @@ import (
 	"ksim/sim/node/systemd"
 )
 
-// lab is machines with nothing on them; faults are written down.
+// fakeCluster is a Cluster of bare machines that records the faults injected into it.
 type lab struct {
 	kernel *sim.Kernel
 	spec   *spec.Cluster
@@ -38,7 +38,7 @@ func newLab() *lab {
 	for _, m := range l.spec.Machines() {
 		l.dc.AddMachine(hardware.MachineSpec{Name: m.Name}).PowerOn()
 	}
-	_ = l.kernel.RunUntil(0) // they boot; cannot fail: nothing else runs yet
+	_ = l.kernel.RunUntil(0) // boot the machines; this cannot fail because nothing else is running yet
 	return l
 }
 
@@ -121,7 +121,7 @@ func (l *lab) Partition(a, b []string, oneWay, reject bool) error {
 	return l.note("partition %v %v %t %t", a, b, oneWay, reject)
 }
 
-// typed runs a script on a machine and returns how it ended.
+// runScript runs a script to completion in session s and returns its result.
 func (l *lab) typed(t *testing.T, s *Session, text string) Result {
 	t.Helper()
 	done := s.Run(text)
@@ -195,7 +195,7 @@ func TestShellDoesWhatBashDoes(t *testing.T) {
 }
 
 func TestFaultsReachTheirTargets(t *testing.T) {
-	for script, acts := range map[string][]string{ // any order: independent
+	for script, acts := range map[string][]string{ // any order: the test cases are independent
 		"fault crash worker-1":                              {"crash worker-1"},
 		"fault crash zone/c":                                {"crash cp-3"},
 		"fault crash role/worker":                           {"crash worker-1"},
@@ -225,9 +225,10 @@ func TestFaultsReachTheirTargets(t *testing.T) {
 	}
 }
 
-// Each verb does something of its own: a new one that nobody has given a meaning must not do what another one does.
+// Each fault verb must have a distinct effect, so that a new verb cannot silently fall through to the behavior of
+// another.
 func TestNoTwoFaultVerbsDoTheSame(t *testing.T) {
-	does := map[string]string{} // the kind of act, and the verb that does it
+	does := map[string]string{} // maps each recorded action to the verb that caused it
 	for _, v := range faultKinds {
 		targets := "cp-1"
 		switch {
@@ -248,7 +249,7 @@ func TestNoTwoFaultVerbsDoTheSame(t *testing.T) {
 }
 
 func TestFaultSaysWhatItCannotDo(t *testing.T) {
-	for script, says := range map[string]string{ // any order: independent
+	for script, says := range map[string]string{ // any order: the test cases are independent
 		"fault crash worker-2":                         "fault crash: worker-2 is off\n",
 		"fault isolate holder/kube-controller-manager": "fault isolate: no instance holds the lock of kube-controller-manager now\n",
 		"fault partition cp-1,cp-2 cp-2":               "fault partition: cp-2 is in both groups\n",
@@ -316,7 +317,7 @@ func TestSSHLeadsToAnotherMachineUntilExit(t *testing.T) {
 }
 
 func TestShellsAreTypedIntoUntilExit(t *testing.T) {
-	for typed, farewell := range map[string]string{ // any order: independent
+	for typed, farewell := range map[string]string{ // any order: the test cases are independent
 		"bash": "exit\n", "sudo -i": "logout\n", "sudo -s": "exit\n", "su": "exit\n", "su -": "logout\n",
 		"sudo su - root": "logout\n", "ssh -t cp-1 sudo -i": "logout\nConnection to cp-1 closed.\n",
 	} {
@@ -382,7 +383,7 @@ func TestCompletionIsThatOfTheCommands(t *testing.T) {
 	l := newLab()
 	session := NewSession(l, "admin")
 	l.typed(t, session, "touch a.yaml")
-	for line, want := range map[string][]string{ // any order: independent
+	for line, want := range map[string][]string{ // any order: the test cases are independent
 		"kubectl roll": {"rollout"}, "kubectl rollout sta": {"status"}, "kubectl create dep": {"deployment"},
 		"kubectl config use": {"use-context"}, "kubectl set im": {"image"}, "kubectl auth can": {"can-i"},
 		"kubectl -n shop rollout status d": {"deployment", "daemonset"}, "kubectl create secret g": {"generic"},
@@ -437,8 +438,8 @@ func TestCallsTellsAScriptFromProse(t *testing.T) {
 	}
 }
 
-// A script is split into what one would type, command by command. However long a text without an end is, it is soon
-// read: a stranger may have handed it in.
+// A script is split into the commands that a user would type. Long unterminated input must be handled quickly, because
+// it may come from an untrusted source.
 func TestCommandsOfAScript(t *testing.T) {
 	lines := strings.Repeat("kubectl get pods (\n", 20_000)
 	heredoc := "cat <<EOF\n" + lines + "EOF"
@@ -452,9 +453,9 @@ func TestCommandsOfAScript(t *testing.T) {
 	}
 }
 
-// The body of a loop is checked with each of its words, unless something else may have changed the variable.
+// A loop body is checked once for each word of the loop, unless the loop variable may have been modified.
 func TestLoopsOverPlainWordsAreChecked(t *testing.T) {
-	for script, wrong := range map[string]int{ // any order: independent
+	for script, wrong := range map[string]int{ // any order: the test cases are independent
 		`for m in cp-1 cp-7 cp-8; do fault crash $m; sleep 1; done`:                         2,
 		`for a in cp 8; do for b in 1 9; do fault crash "$a-${b}"; done; done`:              3,
 		`for m in cp-7; do m=cp-1; fault crash $m; done`:                                    0,

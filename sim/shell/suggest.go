@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Suggestion is a command that can be typed as it is, and what it does.
+// Suggestion is a ready-to-run command with a description of what it does.
 type Suggestion struct{ Command, Help string }
 
-// FaultsOn returns the faults that what is named can have, with the values and in the words of fault --help. Each
-// target is written as fault takes it: a machine, zone/a, several with commas, etcd@cp-1 or pod/web-1. Between two of
-// them there are faults of the network, too.
+// FaultsOn returns the fault commands that apply to the targets, using the example values and help texts of fault
+// --help. Targets use the syntax of fault: a machine, zone/a, a comma-separated list, etcd@cp-1 or pod/web-1. With two
+// targets, the result includes network faults between them.
 func FaultsOn(targets ...string) []Suggestion {
 	all := strings.Join(targets, " ")
 	pod := strings.Contains(all, "pod/")
@@ -39,14 +39,14 @@ func FaultsOn(targets ...string) []Suggestion {
 
 var optional = regexp.MustCompile(` \[[^\]]*\]`)
 
-// example returns what must follow the targets, as the usage has it: 500ms, or --for 60s.
+// exampleArgs returns the required arguments after the targets, taken from the usage line, such as 500ms or --for 60s.
 func (v *faultKind) example() []string {
 	return slices.DeleteFunc(strings.Fields(optional.ReplaceAllString(v.usage, "")), func(word string) bool {
 		return !strings.HasPrefix(word, "--") && (word[0] < '0' || word[0] > '9')
 	})
 }
 
-// Killable returns those processes that faults can be aimed at.
+// Killable returns the subset of processes that the fault command can kill or pause.
 func Killable(processes []string) []string {
 	return slices.DeleteFunc(slices.Clone(faultComponents[:]), func(c string) bool {
 		return !slices.Contains(processes, c)

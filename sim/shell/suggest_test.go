@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Each fault is offered for something, as it can be typed, and none that would be refused.
+// Every fault verb is suggested for some target, and every suggestion is a valid command.
 func TestFaultsThatAreOfferedCanBeTyped(t *testing.T) {
 	spec := newLab().Spec()
 	offered := map[string]bool{}

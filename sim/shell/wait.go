@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// waitCommand lets time pass.
+// waitCommand returns the wait command, which waits for a duration of virtual time or until a condition holds.
 func waitCommand() *command {
 	return &command{
 		Name:  "wait",

@@ -1,7 +1,6 @@
-// Package userland is what Linux has for whoever types or writes scripts, on a machine and in a container: bash and the
-// core utilities.
+// Package userland provides bash and the core Linux utilities, for use on machines and in containers.
 //
-// What always holds: it knows a machine and its files, and nothing of a cluster.
+// It knows about a machine and its files, but not about clusters.
 //
 // Start reading at Find.
 package userland
@@ -18,7 +17,7 @@ import (
 
 type programsKey struct{}
 
-// Find returns a program by its name, nil if there is none.
+// Find returns the named program, or nil if there is none.
 func Find(k *sim.Kernel, name string) *program.Program {
 	return k.Memo(programsKey{}, func() any {
 		all := map[string]*program.Program{}

@@ -6,5 +6,5 @@ import "time"
 
 var processStart = time.Now()
 
-// cpuTime returns the wall time since the start of the process, because this system has no getrusage.
+// cpuTime returns the wall-clock time since the process started, because this platform has no getrusage.
 func cpuTime() time.Duration { return time.Since(processStart) }

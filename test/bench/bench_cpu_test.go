@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// cpuTime returns the processor time that this process has used: unlike wall time it says the same on a busy machine.
+// cpuTime returns the CPU time that this process has used. Unlike wall-clock time, it is not affected by other load on
+// the machine.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -25,9 +25,10 @@ import (
 	"ksim/sim/raft"
 )
 
-// The budgets of docs/performance.md. `go test -bench . -run '^$' ./test/bench` measures them all.
+// These benchmarks measure the performance budgets in docs/performance.md. Run them all with `go test -bench . -run
+// '^$' ./test/bench`.
 
-// BenchmarkKernelEvent is one event of the kernel: scheduled, queued among a thousand, run.
+// BenchmarkKernelEvent measures scheduling and running one kernel event while a thousand others are queued.
 func BenchmarkKernelEvent(b *testing.B) {
 	k := sim.New(1)
 	defer k.Close()
@@ -48,8 +49,8 @@ func BenchmarkKernelEvent(b *testing.B) {
 	require.NoError(b, k.RunUntil(sim.Time(b.N)*sim.Time(time.Microsecond)))
 }
 
-// BenchmarkKernelTimers is one event of the kernel as a cluster has them: a packet of half a millisecond sets a
-// time-out of ten seconds or more, among thousands, and stops an earlier one.
+// BenchmarkKernelTimers measures a typical cluster event: a packet with 0.5ms latency that stops one timer and sets a
+// timeout of at least ten seconds, among thousands of pending timers.
 func BenchmarkKernelTimers(b *testing.B) {
 	k := sim.New(1)
 	defer k.Close()
@@ -68,19 +69,19 @@ func BenchmarkKernelTimers(b *testing.B) {
 		*t = k.Root().After(10*time.Second+time.Duration(random.IntN(30_000))*time.Millisecond, "time-out", never)
 		k.Root().After(500*time.Microsecond+time.Duration(random.IntN(200_000)), "packet", next)
 	}
-	for range 20 { // packets on the wires
+	for range 20 { // keep 20 packets in flight
 		next()
 	}
 	b.ReportAllocs()
 	b.ResetTimer()
 	for n < b.N {
-		if _, err := k.Step(); err != nil { // require costs more than the event
+		if _, err := k.Step(); err != nil { // require.NoError would cost more than the event itself
 			b.Fatal(err)
 		}
 	}
 }
 
-// BenchmarkCall is one request and its answer between two machines, on a connection that is there.
+// BenchmarkCall measures one request and response between two machines on an established connection.
 func BenchmarkCall(b *testing.B) {
 	k := sim.New(1)
 	defer k.Close()
@@ -109,13 +110,13 @@ func BenchmarkCall(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	for answered <= b.N {
-		if _, err := k.Step(); err != nil { // require costs more than the event
+		if _, err := k.Step(); err != nil { // require.NoError would cost more than the event itself
 			b.Fatal(err)
 		}
 	}
 }
 
-// group is three etcd members and a client process on a fourth machine.
+// newEtcdCluster starts three etcd members, and a client process on a fourth machine.
 func group(b *testing.B) (*hardware.Datacenter, *raft.Client) {
 	k := sim.New(1)
 	b.Cleanup(k.Close)
@@ -140,7 +141,8 @@ func group(b *testing.B) (*hardware.Datacenter, *raft.Client) {
 	return dc, client
 }
 
-// BenchmarkRaftCommit is one write of 500 bytes through three members, from the client's call to its answer.
+// BenchmarkRaftCommit measures one 500-byte write to a three-member etcd cluster, from the client's request to the
+// response.
 func BenchmarkRaftCommit(b *testing.B) {
 	dc, client := group(b)
 	k := dc.Kernel()
@@ -162,8 +164,8 @@ func BenchmarkRaftCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkNodeFailure is a whole run of the scenario. It reports how many times that costs what its three etcd members
-// alone do in the same virtual time: when nobody asks anything of them (x-idle-raft), and when they take as many writes
+// BenchmarkNodeFailure measures a complete run of the node-failure scenario. It also reports the cost relative to three
+// standalone etcd members over the same virtual time, both idle (x-idle-raft) and with the same number of writes
 // (x-bare-raft).
 func BenchmarkNodeFailure(b *testing.B) {
 	source, err := scenario.Builtin("node-failure")
@@ -188,7 +190,8 @@ func BenchmarkNodeFailure(b *testing.B) {
 	b.ReportMetric(virtual.Seconds()*float64(time.Second)/float64(whole), "x-life")
 }
 
-// bareRaft returns what three members cost for that long, if they take so many writes of 500 bytes, evenly spread.
+// bareRaft returns the CPU time that three etcd members use over the given virtual time, with the given number of
+// evenly spaced 500-byte writes.
 func bareRaft(b *testing.B, virtual time.Duration, writes int64) time.Duration {
 	dc, client := group(b)
 	k := dc.Kernel()
@@ -202,17 +205,17 @@ func bareRaft(b *testing.B, virtual time.Duration, writes int64) time.Duration {
 			client.Start(put, time.Minute, func(_ any, err error) { require.NoError(b, err) })
 		}
 		require.NoError(b, k.RunUntil(k.Now().Add(100*time.Millisecond)))
-		dc.Stir() // or the members would rest
+		dc.Stir() // keep the etcd members from quiescing
 	}
 	return (cpuTime() - began) / rounds
 }
 
-// BenchmarkZoneLoss500 is 500 nodes with 10,000 pods in five zones that come up, lose a zone with all its machines (a
-// control plane among them) and settle: every pod runs elsewhere. It reports the rate against life, and the memory that
-// the process holds in the end.
+// BenchmarkZoneLoss500 starts 500 nodes with 10,000 pods in five zones, fails one zone including a control plane node,
+// and runs until all pods are running again. It reports the speed relative to real time and the final memory use.
 func BenchmarkZoneLoss500(b *testing.B) { zoneLoss(b, 500, 10_000) }
 
-// BenchmarkZoneLoss5000 is the largest cluster that Kubernetes supports: 5,000 nodes, 150,000 pods.
+// BenchmarkZoneLoss5000 runs the zone loss on the largest cluster that Kubernetes supports: 5,000 nodes and 150,000
+// pods.
 func BenchmarkZoneLoss5000(b *testing.B) {
 	if testing.Short() {
 		b.Skip("takes minutes")
@@ -220,8 +223,8 @@ func BenchmarkZoneLoss5000(b *testing.B) {
 	zoneLoss(b, 5000, 150_000)
 }
 
-// BenchmarkLargeScenario is a scenario file for such a cluster, with expectations that look at all pods after every
-// change, from power-on to its verdict. It reports the rate against life.
+// BenchmarkLargeScenario runs a 500-node scenario file from power-on to its verdict, with expectations that inspect all
+// pods after every change. It reports the speed relative to real time.
 func BenchmarkLargeScenario(b *testing.B) {
 	manifests := ""
 	for i := range 10 {
@@ -308,7 +311,7 @@ func largeSpec(nodes int) *spec.Cluster {
 	for i := range nodes {
 		s.Workers = append(s.Workers, spec.Worker{Name: fmt.Sprintf("worker-%d", i+1), CPU: "32", Memory: "64Gi"})
 	}
-	if nodes > 1000 { // the defaults, 20 requests a second and a node in ten seconds, would take hours
+	if nodes > 1000 { // with the defaults of 20 requests per second and one node eviction every ten seconds, recovery would take hours
 		faster := []spec.Flag{{Name: "kube-api-qps", Value: "300"}, {Name: "kube-api-burst", Value: "300"}}
 		s.Flags = map[string][]spec.Flag{"kube-scheduler": faster,
 			"kube-controller-manager": append(faster[:2:2], spec.Flag{Name: "node-eviction-rate", Value: "5"})}
@@ -316,7 +319,7 @@ func largeSpec(nodes int) *spec.Cluster {
 	return s
 }
 
-// createDeployments makes ten Deployments with that many pods in all.
+// createDeployments creates ten Deployments with the given total number of pods.
 func createDeployments(b *testing.B, c *cluster.Cluster, pods int) {
 	done := 0
 	c.Machine(spec.Admin).Start("kubectl", func(process *hardware.Process) {
@@ -356,7 +359,7 @@ func countNodes(c *cluster.Cluster) int {
 	return n
 }
 
-// countRunning counts the containers of the Deployments that run where there is power.
+// countRunning counts the Deployments' running containers on machines that are powered on.
 func countRunning(c *cluster.Cluster) int {
 	n := 0
 	for _, m := range c.World().Machines() {

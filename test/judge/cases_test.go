@@ -14,25 +14,25 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// What the screen once said wrongly. A command is typed after 10 s, and the screen is read at another time. With
-// -trials, all moments are tried, else a few.
+// These are regression cases in which the UI once made a false statement. A command is typed at 10s, and the screen is
+// checked at the given time. Only a sample of the cases runs unless KSIM_TESTS=all is set.
 func TestMomentsThatWereToldWrongly(t *testing.T) {
 	const two, three = "{controlPlanes: 2, workers: 2}", "{controlPlanes: 3, workers: 3, zones: [a, b, c]}"
 	for i, c := range []struct {
 		cluster, command string
 		at               time.Duration
 		width            int
-		sees, not        string // regular expressions
+		sees, not        string // regular expressions that the screen must and must not match
 	}{
 		{three, "fault crash worker-1", time.Minute, 120, `2\d|3\d % of the requests of users fail`, "answered again"},
 		{three, "fault crash role/worker cp-2 cp-3", time.Minute, 120, "nothing can be changed", "(?i)app.* run"},
 		{three, "kubectl delete node worker-1", 12 * time.Second, 120, `in 0:4\d +web-\S+ .*(deleted|replaced)`, "taint"},
 		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; fault kill etcd@cp-2", time.Minute, 200,
 			"etcd on cp-2 does not start .*server.crt is missing", "was killed"},
-		{three, "fault reboot cp-3 --for 3m", 11 * time.Second, 200, "cp-3 is shutting down", "down until"}, // it is off then
+		{three, "fault reboot cp-3 --for 3m", 11 * time.Second, 200, "cp-3 is shutting down", "down until"}, // the machine is still off at that time
 		{two, "ssh worker-2 systemctl stop containerd; fault crash cp-2", 15 * time.Second, 200,
-			"nothing can be changed", "worker-2 becomes NotReady"}, // no API server hears of it
-		{three, agent + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"}, // one returns with it
+			"nothing can be changed", "worker-2 becomes NotReady"}, // no API server can observe the change
+		{three, agent + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"}, // one of the pods only returns with its machine
 		{"{workers: [{name: pool-of-a-cloud-with-long-names-x1k2}, {name: pool-of-a-cloud-with-long-names-p9qz}]}",
 			"fault crash pool-of-a-cloud-with-long-names-x1k2", time.Minute, 80,
 			`(?m)^ pool\S+x1k2 .*off(.|\n)*^ pool\S+p9qz `, ""},
@@ -46,7 +46,7 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 		{three, "fault slow-disk cp-2 500ms; fault slow-disk cp-2 3s", 20 * time.Second, 80, "takes 3s", "takes 500ms"},
 		{three, "kubectl taint nodes worker-1 a=b:NoExecute", 10 * time.Second, 120, "", `web-\S+ stays`},
 		{three, "ssh worker-1 systemctl stop containerd; fault partition cp-2 worker-2", time.Minute, 200,
-			`start containerd \(that mends a part\)`, "pods are back"}, // they run
+			`start containerd \(that mends a part\)`, "pods are back"}, // the pods never stopped running
 		{three, "fault isolate zone/b", 64 * time.Second, 120, "cp-2 and worker-2 are cut off", "stays"},
 		{two, "fault slow-disk cp-1 500ms; sleep 60; ssh cp-2 mv /etc/kubernetes/manifests/etcd.yaml /root/",
 			90 * time.Second, 200, "etcd on cp-2 does not run: nothing can be changed", ""},
@@ -89,26 +89,26 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 	}
 }
 
-// agent makes a DaemonSet, and waits for its pods.
+// createDaemonSet is a script that creates a DaemonSet and waits for its pods.
 const agent = `echo '{"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "agent"}, "spec": {
   "selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}},
   "spec": {"containers": [{"name": "a", "image": "a"}]}}}}' | kubectl apply -f -; sleep 10; `
 
-// The same for moments of the scenarios that ksim brings.
+// These are regression cases in which the UI once made a false statement about a built-in scenario.
 func TestMomentsOfTheLibraryThatWereToldWrongly(t *testing.T) {
 	for i, c := range []struct {
 		scenario  string
 		at        time.Duration
-		sees, not string // regular expressions
+		sees, not string // regular expressions that the headline must and must not match
 	}{
-		{"not-rebalanced", 3*time.Minute + 19*time.Second, "1 pod down until 6:48", ""}, // and not after the next failure
-		{"node-failure", 110 * time.Second, "3 pods down", "down until"},                // nothing replaces one of them
-		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},     // to save half a minute
+		{"not-rebalanced", 3*time.Minute + 19*time.Second, "1 pod down until 6:48", ""}, // the end time must not include the next failure
+		{"node-failure", 110 * time.Second, "3 pods down", "down until"},                // one of the pods is never replaced
+		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},     // a restart would save only half a minute, so it must not be advised
 		{"graceful-reboot", 248500 * time.Millisecond, "broker has 1 of 2 pods", "All is well"},
 		{"etcd-restore", 157 * time.Second, "2 of 2 pods .* until 5:02", "all is well"},
-		{"planned-work", 85 * time.Second, "repair fail until 2:00", "all is well"}, // other machines follow
+		{"planned-work", 85 * time.Second, "repair fail until 2:00", "all is well"}, // other machines are repaired afterward
 		{"expired-certificates", 450 * time.Second, "API server's certificate on cp-1 has expired: .*not replaced", ""},
-		{"learner", 104 * time.Second, "All is well", "can lose"}, // one only learns
+		{"learner", 104 * time.Second, "All is well", "can lose"}, // one of the etcd members is only a learner
 	} {
 		if i%8 > 0 && !thorough.All() {
 			continue

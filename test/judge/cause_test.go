@@ -9,17 +9,17 @@ import (
 	"ksim/internal/scenario"
 )
 
-// blames checks the causes in a sentence that has been read: "worker-1 is off: 2 pods down" is true only if the pods
-// are down because the machine is off.
+// checkCauses checks the causal claims in a parsed sentence. For example, "worker-1 is off: 2 pods down" is true only
+// if the pods are down because that machine is off.
 func (m *instant) blames() (wrong []string) {
-	const most = 3 // steps: each choice of them is played
+	const most = 3 // every subset of the steps is simulated, so their number must be small
 	if len(m.scenario.Steps) > most {
 		return nil
 	}
 	faults, later := []string(nil), false
 	for _, part := range m.parts {
 		switch {
-		case part == ": " && faults == nil: // a reason follows
+		case part == ": " && faults == nil: // the text after the colon is a reason, not an effect
 			return nil
 		case strings.HasPrefix(part, " after ") && isOneOf(m.parts[0], effectClaims):
 			typed := func(with, without *judge) bool { return with.types(part) && !without.types(part) }
@@ -29,7 +29,7 @@ func (m *instant) blames() (wrong []string) {
 		case isOneOf(part, conditionClaims):
 			faults = append(faults, part)
 		case isOneOf(part, effectClaims) && faults != nil:
-			// The first effect comes from all the faults, a later one from some of them.
+			// The first effect must depend on all of the faults, and a later one on at least one.
 			innocent := slices.DeleteFunc(slices.Clone(faults), func(fault string) bool { return m.causes(fault, part) })
 			if len(innocent) == len(faults) || len(innocent) > 0 && !later {
 				wrong = append(wrong, fmt.Sprintf("%q is not the cause of %q", innocent[0], part))
@@ -46,21 +46,21 @@ func isOneOf(part string, claims []claim) bool {
 	})
 }
 
-// types reports whether the command in "after COMMAND." is that of a step.
+// hasStepCommand reports whether the command in "after COMMAND." belongs to one of the scenario's steps.
 func (j *judge) types(after string) bool {
 	return slices.ContainsFunc(j.scenario.Steps, func(s scenario.Step) bool { return after == " after "+s.Run+"." })
 }
 
-// causes reports whether one of the scenario's steps makes a fault, and makes the difference for an effect.
+// causes reports whether one of the scenario's steps both introduces the fault and is responsible for the effect.
 func (m *instant) causes(fault, effect string) bool {
-	if m.variant(0).has(fault, m.at) > 0 { // no step makes it, as when a certificate expires
+	if m.variant(0).has(fault, m.at) > 0 { // the fault occurs without any step, as when a certificate expires
 		return true
 	}
 	return m.matters(func(with, without *judge) bool { return with.has(fault, m.at) > without.has(fault, m.at) }, effect)
 }
 
-// matters reports whether a step that is meant makes the difference for an effect. It tries that beside each choice of
-// the other steps, because another one may be enough for the same effect.
+// stepCausesEffect reports whether a step selected by isCandidate is responsible for an effect. It tests the step with
+// every subset of the other steps, because one of those may be enough to cause the same effect.
 func (m *instant) matters(meant func(with, without *judge) bool, effect string) bool {
 	for steps := 1<<len(m.scenario.Steps) - 1; steps > 0; steps-- {
 		for i := range m.scenario.Steps {
@@ -76,7 +76,7 @@ func (m *instant) matters(meant func(with, without *judge) bool, effect string) 
 	return false
 }
 
-// has returns how much of a fault there is at a time: 0 none, 1 on some of its machines, 2 on all.
+// faultExtent returns how far a fault applies at a time: 0 for none of its machines, 1 for some, and 2 for all.
 func (j *judge) has(fault string, at time.Duration) int {
 	switch m := (&instant{judge: j, at: at}); {
 	case m.read(fault, conditionClaims) == nil:
@@ -87,8 +87,8 @@ func (j *judge) has(fault string, at time.Duration) int {
 	return 0
 }
 
-// differs reports whether an effect is there at a time, and is not in another run. An effect that comes and goes does
-// so at other times in each run, so some seconds around that time count, too.
+// hasEffectUnlike reports whether an effect is present at a time in this run but not in other. Intermittent effects
+// occur at different times in each run, so the surrounding seconds also count.
 func (j *judge) differs(other *judge, effect string, at time.Duration) bool {
 	const around, some = 30 * time.Second, 5
 	only := func(at time.Duration) bool {
@@ -104,7 +104,7 @@ func (j *judge) differs(other *judge, effect string, at time.Duration) bool {
 	return only(at) || seconds >= some
 }
 
-// variant returns a judge of the same scenario with only those steps whose bits are set.
+// variant returns a factChecker for the same scenario with only the steps whose bits are set.
 func (j *judge) variant(steps int) *judge {
 	if steps == 1<<len(j.scenario.Steps)-1 {
 		return j
@@ -119,7 +119,7 @@ func (j *judge) variant(steps int) *judge {
 		}
 		w, err := attend(&s, j.seed, j.end, 0, "")
 		if err != nil {
-			panic(err) // it ran with all steps
+			panic(err) // unexpected: the scenario already ran with all steps
 		}
 		j.variants[steps] = &judge{scenario: &s, seed: j.seed, witness: w}
 	}

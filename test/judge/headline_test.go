@@ -15,7 +15,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Parts of the forms of sentences.
+// Regular expression fragments for parsing the UI's sentences.
 const (
 	clockForm = `(\d+:\d\d(?::\d\d)?)`
 	oneForm   = `([\w.-]*\w)`
@@ -23,11 +23,11 @@ const (
 	isForm    = ` (?:is|are) `
 )
 
-// headlineClaims are the parts of the top line: what is wrong with machines, what comes of it and until when, why, and
-// what helps.
+// headlineClaims match the parts of the headline: machine faults, their effects and duration, their causes, and the
+// suggested repair.
 var headlineClaims = slices.Concat([]claim{
 	{`All is well\.(?: Choose a machine .*| b breaks .*)?$`, func(m *instant, _ []string) string {
-		before := m.troubles(max(m.at-time.Second, 0)) // what has only begun nobody has noticed
+		before := m.troubles(max(m.at-time.Second, 0)) // a problem that has only just started cannot have been noticed yet
 		fresh := func(trouble string) bool { return !slices.Contains(before, trouble) }
 		return strings.Join(slices.DeleteFunc(m.troubles(m.at), fresh), "; ")
 	}},
@@ -38,7 +38,7 @@ var headlineClaims = slices.Concat([]claim{
 			}), strings.Join(m.troubles(m.at), "; "))
 		}},
 	{`(\d+) steps? of the scenario: f continues it\.$`, func(*instant, []string) string { return "" }},
-	{`, and (?P<rest>.*)$`, func(*instant, []string) string { return "" }}, // another fault
+	{`, and (?P<rest>.*)$`, func(*instant, []string) string { return "" }}, // the sentence continues with another fault
 }, conditionClaims, effectClaims, podClaims, []claim{
 	{` until ` + clockForm, func(m *instant, words []string) string {
 		if m.over == nil {
@@ -62,7 +62,7 @@ var headlineClaims = slices.Concat([]claim{
 	{` Press a: (.*) \((all is well|requests succeed|the pods are back|that mends a part)(?: at once| in ` + clockForm +
 		`)?\)\.$`,
 		func(m *instant, words []string) string { return m.tried(m.advice, words[1], clockOf(words[2])) }},
-	{`: (?P<rest>.*)$`, func(*instant, []string) string { return "" }}, // and what comes of it
+	{`: (?P<rest>.*)$`, func(*instant, []string) string { return "" }}, // the sentence continues with the effects
 	{`[,;] (?P<rest>.*)$`, func(*instant, []string) string { return "" }},
 	{`\.`, func(*instant, []string) string { return "" }},
 	{`(?: ?after |answered |no such |no answer|connection|etcd |etcd's |no ready pod|\S+ container |` +
@@ -70,7 +70,7 @@ var headlineClaims = slices.Concat([]claim{
 		`\.(?P<rest> (?:Press a:|Applications) .*)?$`, func(*instant, []string) string { return "" }},
 })
 
-// conditionClaims say what is wrong with machines.
+// conditionClaims match statements about machine faults.
 var conditionClaims = []claim{
 	{oneForm + ` has been off since ` + clockForm, func(m *instant, words []string) string {
 		off := func(s *state) bool { return !s.machines[words[0]].Up }
@@ -122,7 +122,7 @@ var conditionClaims = []claim{
 		func(m *instant, words []string) string { return m.wrong(words[0], words[1]) }},
 }
 
-// effectClaims say what comes of that. over is when it ends.
+// effectClaims match statements about the effects of faults. Many set endTime, for an "until" clause that may follow.
 var effectClaims = []claim{
 	{`(?:[Nn]o API server is ready, so )?[Nn]othing can be (?:changed|written)( while etcd elects a leader)?`,
 		func(m *instant, words []string) string {
@@ -136,7 +136,7 @@ var effectClaims = []claim{
 		func(m *instant, words []string) string {
 			up, all := m.now().voters()
 			spare := strings.Replace(strconv.Itoa(up-all/2-1), "0", "no", 1)
-			if working := m.now().connected(); strconv.Itoa(working) == words[0] { // one that is paused is of no use
+			if working := m.now().connected(); strconv.Itoa(working) == words[0] { // a paused member does not count
 				up, spare = working, strings.Replace(strconv.Itoa(working-all/2-1), "0", "no", 1)
 			}
 			return cmp.Or(differs("members run", up, words[0]), differs("members vote", all, words[1]),
@@ -187,7 +187,7 @@ var effectClaims = []claim{
 	{listForm + isForm + `NotReady`, func(m *instant, words []string) string {
 		m.lasts(func(s *state) bool { return s.ready(namesIn(words[0])[0]) != "True" })
 		return m.only(words[0], "NotReady", func(s *state, name string) bool {
-			m := s.machines[name] // what is wrong with that is said instead
+			m := s.machines[name] // for a machine with a fault, the UI names the fault instead
 			return s.node(name) != nil && s.ready(name) != "True" && m.Up && len(m.Faults) == 0
 		})
 	}},
@@ -211,13 +211,15 @@ func dark(s *state, name string) bool { return !s.machines[name].Up }
 
 func (m *instant) now() *state { return m.witness.at(m.at) }
 
-// lasts sets what is said to hold now; a time may follow until which it does.
+// setCondition records the condition that the sentence currently asserts, so that a following "until" time can be
+// checked.
 func (m *instant) lasts(holds func(*state) bool) {
 	m.holds = holds
 	m.over = func() (time.Duration, bool) { return m.first(m.at, func(s *state) bool { return !holds(s) }) }
 }
 
-// lack sets that workloads which lack pods now still do. Those that only serve nobody count if there are no others.
+// setPodShortageCondition records the condition that the workloads which lack pods now still do. Workloads whose pods
+// are ready but unreachable count only if there are no others.
 func (m *instant) lack() {
 	short := func(s *state) (names []string) {
 		for _, line := range s.missing(func(p *corev1.Pod) bool { return s.runs(p) && isReady(p) }) {
@@ -234,7 +236,7 @@ func (m *instant) lack() {
 		return slices.ContainsFunc(short(s), func(name string) bool { return slices.Contains(now, name) })
 	})
 	m.over = func() (at time.Duration, ends bool) {
-		const moment = 10 * time.Second // in which they may be complete without anybody noticing
+		const moment = 10 * time.Second // a recovery shorter than this goes unnoticed
 		for again := m.at; ; {
 			if at, ends = m.first(again, func(s *state) bool { return !m.holds(s) }); !ends {
 				return 0, false
@@ -248,12 +250,12 @@ func (m *instant) lack() {
 	}
 }
 
-// only checks that something holds for the machines that were named, and for no others. names is empty if they were
-// only counted.
+// checkExactly checks that a predicate holds for the named machines and no others. names is empty if the sentence gave
+// only a count.
 func (m *instant) only(names, what string, is func(*state, string) bool) string {
 	var all []string
-	for name := range m.now().machines { // any order: sorted
-		if name != spec.Admin && is(m.now(), name) { // the user's own machine has no row
+	for name := range m.now().machines { // any order: the names are sorted below
+		if name != spec.Admin && is(m.now(), name) { // the administrator's machine is not shown in the UI
 			all = append(all, name)
 		}
 	}
@@ -266,7 +268,7 @@ func (m *instant) only(names, what string, is func(*state, string) bool) string 
 	return wrongIf(!slices.Equal(all, said), what+" are: "+strings.Join(all, ", "))
 }
 
-// wrong checks that machines have a fault, and no others.
+// checkFault checks that the named machines, and no others, have a fault.
 func (m *instant) wrong(names, fault string) string {
 	m.lasts(func(s *state) bool {
 		return slices.ContainsFunc(namesIn(names), func(name string) bool { return s.has(name, fault) })
@@ -274,7 +276,7 @@ func (m *instant) wrong(names, fault string) string {
 	return m.only(names, fault, func(s *state, name string) bool { return !dark(s, name) && s.has(name, fault) })
 }
 
-// since checks that something has held since a time.
+// checkSince checks that a condition started at the time shown and has held ever since.
 func (m *instant) since(shown time.Duration, holds func(*state) bool) string {
 	if shown+time.Second < m.at && !m.always(shown+time.Second, m.at, holds) {
 		return "not all the time"
@@ -282,7 +284,8 @@ func (m *instant) since(shown time.Duration, holds func(*state) bool) string {
 	return wrongIf(shown > time.Second && holds(m.witness.at(shown-time.Second)), "it was so earlier")
 }
 
-// down checks how many pods do not serve requests: as the API knows, or really.
+// checkPodsDown checks the stated number of pods that are not serving, accepting either the API's view or the true
+// state.
 func (m *instant) down(said string, counts func(*state, *corev1.Pod) bool) string {
 	s, known, really := m.now(), 0, 0
 	for _, p := range s.pods() {
@@ -300,7 +303,7 @@ func (m *instant) down(said string, counts func(*state, *corev1.Pod) bool) strin
 	return wrongIf(said != strconv.Itoa(known) && said != strconv.Itoa(really), fmt.Sprintf("%d are down", really))
 }
 
-// waiting returns the pods that are not ready, or are being deleted.
+// waitingPods lists the pods that are not ready or are being deleted.
 func (s *state) waiting() (all []string) {
 	for _, p := range s.pods() {
 		if (!isReady(p) || p.DeletionTimestamp != nil) && p.Status.Phase != corev1.PodSucceeded && !over(p) {
@@ -310,18 +313,18 @@ func (s *state) waiting() (all []string) {
 	return all
 }
 
-// over reports whether a pod has failed, and something else makes others in its place.
+// isFailedAndOwned reports whether a pod has failed and has an owner that replaces it.
 func over(p *corev1.Pod) bool {
 	return p.Status.Phase == corev1.PodFailed && len(p.OwnerReferences) > 0
 }
 
-// waited reports whether a pod is replaced only when it has ended.
+// isStatefulSetPod reports whether a pod belongs to a StatefulSet, which replaces it only after it has terminated.
 func waited(p *corev1.Pod) bool {
 	return len(p.OwnerReferences) > 0 && p.OwnerReferences[0].Kind == "StatefulSet"
 }
 
-// share checks which share of a probe's requests fails now. A few seconds say more or less than the whole time: the
-// fewer fail, the longer it takes to see it.
+// checkFailureRate checks the stated percentage of a probe's requests that currently fail. A short sample is noisy, so
+// the lower the failure rate, the longer the window.
 func (m *instant) share(probe, percent string) string {
 	said, _ := strconv.ParseFloat(percent, 64)
 	lately := time.Duration(max(10, 500/max(said, 1))) * time.Second
@@ -329,14 +332,14 @@ func (m *instant) share(probe, percent string) string {
 	for _, t := range m.traffic {
 		for _, s := range t.Spells {
 			if t.Name == probe && s.From <= m.at && m.at <= s.To {
-				every := max(time.Second, t.Every)                  // a probe that asks seldom takes longer, too
-				from = max(m.at-lately*(every/time.Second), s.From) // before that, none failed
+				every := max(time.Second, t.Every)                  // an infrequent probe also needs a longer window
+				from = max(m.at-lately*(every/time.Second), s.From) // no requests failed before the outage started
 			}
 		}
 	}
 	sent, failed := m.requests(probe, from, m.at+time.Second)
 	until, _ := m.succeeds(probe)
-	for _, to := range []time.Duration{min(m.at+time.Second, until), m.at} { // it may just have begun, or be about to end
+	for _, to := range []time.Duration{min(m.at+time.Second, until), m.at} { // the outage may have just started or be about to end
 		if now, lost := m.requests(probe, to-2*time.Second, to); said == 100 && now > 0 && (to > m.at || lost == now) {
 			sent, failed = now, lost
 		}
@@ -354,7 +357,7 @@ func (m *instant) share(probe, percent string) string {
 	return ""
 }
 
-// succeeds returns when the requests of a probe succeed again.
+// recoveryTime returns when a probe's requests succeed again, and false if they never do.
 func (m *instant) succeeds(probe string) (time.Duration, bool) {
 	for _, t := range m.traffic {
 		for _, s := range t.Spells {
@@ -366,8 +369,8 @@ func (m *instant) succeeds(probe string) (time.Duration, bool) {
 	return m.at, true
 }
 
-// tried types the command that is advised, and checks when it has helped. What a moment changes is chance, and the
-// advice may be a few seconds old.
+// checkAdvice runs the advised command and checks when it takes effect. It also tries slightly different times, because
+// results vary randomly and the advice may be a few seconds old.
 func (m *instant) tried(command, what string, shown time.Duration) string {
 	wrong := m.triedAt(m.at, command, what, shown)
 	for _, off := range []time.Duration{200 * time.Millisecond, -4 * time.Second} {
@@ -390,7 +393,7 @@ func (m *instant) triedAt(typed time.Duration, command, what string, shown time.
 		case "that mends a part":
 			left := append(with.troubles(at), w.at(at).waiting()...)
 			mended := func(trouble string) bool { return !slices.Contains(left, trouble) }
-			wrong := slices.Concat(m.troubles(m.at), m.now().waiting(), m.troubles(at), m.witness.at(at).waiting()) // without it
+			wrong := slices.Concat(m.troubles(m.at), m.now().waiting(), m.troubles(at), m.witness.at(at).waiting()) // the problems in the run without the command
 			return wrongIf(!slices.ContainsFunc(wrong, mended), "nothing is mended")
 		case "all is well":
 			return strings.Join(with.troubles(at), "; ")
@@ -401,7 +404,7 @@ func (m *instant) triedAt(typed time.Duration, command, what string, shown time.
 		_, more := w.requests("writes", at-time.Second, at)
 		return wrongIf(failed+more > 0, "requests fail")
 	}
-	// Chance decides a part of it: whether a kubelet's next heartbeat comes in time, or a container waits once more.
+	// Allow some slack for random timing, such as a late kubelet heartbeat or one more container backoff.
 	end := m.at + shown + max(shown/2, 90*time.Second)
 	if left := well(end, w.at(end).serves); left != "" {
 		return left
@@ -411,7 +414,7 @@ func (m *instant) triedAt(typed time.Duration, command, what string, shown time.
 		return "they are there all the time"
 	}
 	for at := m.at + shown - max(shown/2, 30*time.Second); at < m.at+shown; at += time.Second {
-		then := w.at(at) // it may have been well for a while before
+		then := w.at(at) // the cluster may have been healthy for a while before the stated time
 		if at <= m.at || well(at, isReady) != "" || well(at, then.serves) != "" || len(then.waiting()) > 0 {
 			return ""
 		}

@@ -19,7 +19,7 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+// These tests create many small clusters, and collecting garbage less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
 var (
@@ -29,10 +29,10 @@ var (
 		"those of the library that are judged; all: all of them")
 )
 
-// The top line and NEXT are true: each sentence is compared with the true state of the cluster, now and later, in
-// another run of the same scenario. A sentence without a check is an error, too.
+// TestTheScreenIsTrue compares each sentence in the headline and the NEXT panel with the true current and future state
+// of the cluster, taken from another run of the same scenario. A sentence that no check covers is also an error.
 //
-// A long check:  go test ./test/judge -trials 250 -timeout 2h
+// For a long run: go test ./test/judge -trials 250 -timeout 2h
 func TestTheScreenIsTrue(t *testing.T) {
 	trials := *trials
 	if trials == 0 {
@@ -51,9 +51,9 @@ func TestTheScreenIsTrue(t *testing.T) {
 	}
 }
 
-// The same for the scenarios that ksim brings, each at random moments.
+// TestTheScreenIsTrueInTheLibrary checks the screen at random moments of the built-in scenarios.
 //
-// All of them:  KSIM_TESTS=all go test ./test/judge -run Library -scenarios all -timeout 2h
+// To check all of them: KSIM_TESTS=all go test ./test/judge -run Library -scenarios all -timeout 2h
 func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
 	thorough.Skip(t)
 	names := strings.Split(*named, ",")
@@ -84,10 +84,10 @@ func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
 	}
 }
 
-// findings are the sentences that were not true, by kind.
+// findings collects the false statements, grouped by kind.
 type findings struct {
 	moments, sentences int
-	kinds              map[string][]string // examples
+	kinds              map[string][]string // example messages for each kind
 }
 
 func (f *findings) add(kind, example string) {
@@ -99,7 +99,7 @@ func (f *findings) add(kind, example string) {
 
 func (f *findings) String() string {
 	var kinds []string
-	for kind := range f.kinds { // any order: sorted
+	for kind := range f.kinds { // any order: the kinds are sorted below
 		kinds = append(kinds, kind)
 	}
 	slices.SortFunc(kinds, func(a, b string) int {
@@ -118,13 +118,13 @@ func (f *findings) String() string {
 	return b.String()
 }
 
-// judge compares what the cockpit says of a scenario with a witness.
+// factChecker compares what the cockpit says about a scenario with a reference run.
 type judge struct {
 	scenario *scenario.Scenario
 	source   string
 	seed     uint64
 	*witness
-	variants map[int]*judge // of the scenario with only some of its steps, by a bit for each step
+	variants map[int]*judge // checkers for subsets of the scenario's steps, keyed by a bit mask
 }
 
 func newJudge(source string, seed uint64) (*judge, error) {
@@ -132,10 +132,10 @@ func newJudge(source string, seed uint64) (*judge, error) {
 	return &judge{scenario: s, source: source, seed: seed, variants: map[int]*judge{}}, err
 }
 
-// horizon is how long after a moment its sentences are checked: the cockpit looks ahead as far.
+// horizon is how far after a moment its statements are checked. It equals the cockpit's lookahead.
 const horizon = 30 * time.Minute
 
-// judge checks the screens of some moments.
+// checkMoments checks the screen at each of the given times.
 func (j *judge) judge(moments []time.Duration, found *findings) error {
 	s, err := session.New(j.scenario, session.Options{Seed: j.seed})
 	if err != nil {
@@ -153,7 +153,7 @@ func (j *judge) judge(moments []time.Duration, found *findings) error {
 	return nil
 }
 
-// check checks the sentences of one screen.
+// check checks all sentences on one screen.
 func (j *judge) check(s *cockpit.Summary, at time.Duration, found *findings) {
 	said := func(sentence string, m *instant, claims []claim) {
 		found.sentences++
@@ -173,7 +173,7 @@ func (j *judge) check(s *cockpit.Summary, at time.Duration, found *findings) {
 			said(line.What, &instant{at: at, then: at + time.Duration(*line.In)}, nextClaims)
 			continue
 		}
-		_, what, _ := strings.Cut(line.What, ": ") // still: worker-1 is NotReady
+		_, what, _ := strings.Cut(line.What, ": ") // strip the prefix from a line such as "still: worker-1 is NotReady"
 		said(what+".", &instant{at: at + time.Duration(s.Played)}, headlineClaims)
 	}
 }
@@ -188,7 +188,7 @@ func stepsOf(s *scenario.Scenario) string {
 	return strings.Join(all, "   ")
 }
 
-// kindOf is a finding without names and numbers.
+// kindOf groups findings by replacing names and numbers with placeholders.
 func kindOf(wrong string) string {
 	wrong = regexp.MustCompile(`\b(cp|worker|lb|etcd)-\d+\b`).ReplaceAllString(wrong, "M")
 	wrong = regexp.MustCompile(`\b\w+-\.\.\w+|\b(web|db|agent|bare)\b[-\w]*`).ReplaceAllString(wrong, "P")
@@ -196,24 +196,24 @@ func kindOf(wrong string) string {
 	return regexp.MustCompile(`M(, M| and M)+`).ReplaceAllString(wrong, "M")
 }
 
-// claim is a form that a part of a sentence can have, and how to find out whether it is true.
+// claim pairs a pattern for part of a sentence with a function that checks whether it is true.
 type claim struct {
-	form  string // a regular expression
+	form  string // a regular expression that matches the sentence part
 	check func(m *instant, words []string) (wrong string)
 }
 
-// instant is the time at which a sentence is said, and what it has said so far.
+// statement is a sentence being checked: when it was shown, and what it has asserted so far.
 type instant struct {
 	*judge
 	at     time.Duration
-	then   time.Duration // when something happens that it tells of; 0: it tells what is so now
+	then   time.Duration // the time of the predicted event; 0 if the sentence describes the present
 	holds  func(*state) bool
 	over   func() (at time.Duration, ends bool)
-	advice string   // the command behind its words
-	parts  []string // that have been read
+	advice string   // the advised command that the sentence refers to
+	parts  []string // the sentence parts parsed so far
 }
 
-// read takes a sentence apart and returns what is wrong in it.
+// verify parses a sentence into claims, checks each one, and returns the errors.
 func (m *instant) read(sentence string, claims []claim) (wrong []string) {
 	for rest := strings.ReplaceAll(sentence, "\u00a0", " "); rest != ""; {
 		var form *regexp.Regexp
@@ -226,7 +226,7 @@ func (m *instant) read(sentence string, claims []claim) (wrong []string) {
 		}
 		words := form.FindStringSubmatch(rest)
 		part, left := words[0], rest[len(words[0]):]
-		if n := form.SubexpIndex("rest"); n > 0 { // what follows decides where this part ends
+		if n := form.SubexpIndex("rest"); n > 0 { // the "rest" group marks where this part ends
 			part, left = strings.TrimSuffix(part, words[n]), words[n]
 		}
 		if text := claims[i].check(m, words[1:]); text != "" {

@@ -17,9 +17,9 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-const someForm = `(?:the )?(.+?)` // names, or a number of pods
+const someForm = `(?:the )?(.+?)` // matches a list of names or a pod count
 
-// nextClaims are the lines of NEXT that have a time: what happens then.
+// nextClaims match the timed lines of the NEXT panel, which predict events.
 var nextClaims = slices.Concat([]claim{
 	{`\$ (.*)$`, func(m *instant, words []string) string {
 		return wrongIf(!slices.ContainsFunc(m.scenario.Steps, func(s scenario.Step) bool {
@@ -36,20 +36,20 @@ var nextClaims = slices.Concat([]claim{
 			case 's':
 				return wrongIf(after == 0, "none fail")
 			}
-			_, after = m.requests(words[0], m.then+time.Second, m.then+3*time.Second) // in the seconds that begin later
+			_, after = m.requests(words[0], m.then+time.Second, m.then+3*time.Second) // count only the seconds that start after the predicted recovery
 			return cmp.Or(wrongIf(before == 0 && !m.ends(words[0]), "none have failed"),
 				wrongIf(after > 0, "some fail"))
 		}},
 	{someForm + ` (gets?|gets? no more) requests from the load balancer(?: again)?$`,
 		func(m *instant, words []string) string {
-			const checks = 7 * time.Second // a load balancer notices after three of them
+			const checks = 7 * time.Second // a load balancer needs three health checks to notice a change
 			for _, name := range namesIn(words[0]) {
 				lost := strings.HasSuffix(words[1], "more")
 				at, ok := m.first(max(m.then-checks, 0), func(s *state) bool {
 					if lost {
 						return m.failsChecks(s, name)
 					}
-					return s.api[name] || s.running("API server on "+name) // a check may pass between two that fail
+					return s.api[name] || s.running("API server on "+name) // one health check may pass between two failing ones
 				})
 				if !ok || at > m.then+time.Second {
 					return name + " changes " + when(at, ok)
@@ -75,7 +75,7 @@ var nextClaims = slices.Concat([]claim{
 		return m.turns(func(s *state) bool { return s.has(words[0], "expired certificate") })
 	}},
 	{`a volume is detached from the node that has failed$|Job [\w-]+ (?:is created|completes|fails permanently)$`,
-		func(*instant, []string) string { return "" }}, // the witness knows no volumes and no Jobs
+		func(*instant, []string) string { return "" }}, // not checked: the reference run does not record volumes or Jobs
 	{oneForm + `: The node was low on resource: .*$`, func(m *instant, words []string) string {
 		return m.turns(func(s *state) bool {
 			return !slices.ContainsFunc(s.named(words[0]), func(p *corev1.Pod) bool {
@@ -89,7 +89,7 @@ var nextClaims = slices.Concat([]claim{
 				return strings.HasPrefix(short, words[0]+" ")
 			})
 		}
-		if m.turns(func(s *state) bool { return complete(s, isReady) }) == "" { // as the API knows
+		if m.turns(func(s *state) bool { return complete(s, isReady) }) == "" { // first, by the readiness that the API reports
 			return ""
 		}
 		return m.turns(func(s *state) bool { return complete(s, s.serves) })
@@ -151,13 +151,13 @@ var nextClaims = slices.Concat([]claim{
 	{`serves? clients of etcd`, func(s *state, name string, _ []string) bool { return s.member(name).Connected }},
 	{`stops? running etcd`, func(s *state, name string, _ []string) bool { return !s.member(name).Up }},
 	{`finds? out that (?:it was|they were) removed from etcd`, func(s *state, name string, _ []string) bool {
-		return !s.member(name).Up // another may have its name
+		return !s.member(name).Up // check only that it is down, because another member may have taken its name
 	}},
-	{`steps? down as kube-vip`, func(s *state, name string, _ []string) bool { // the address stays a little longer
+	{`steps? down as kube-vip`, func(s *state, name string, _ []string) bool { // the virtual IP is released slightly later
 		return len(s.machines[name].Addresses) == 0 || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
 	}},
 	{`steps? down as (controller manager|scheduler)`, func(s *state, name string, words []string) bool {
-		component := componentOf(words[0]) // it works until it has ended
+		component := componentOf(words[0]) // the component keeps working until its process exits
 		return !slices.Contains(s.leaders[component], name) || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
 	}},
 	{`exits?, and systemd (?:restarts?|stops restarting) (?:it|them)`,
@@ -173,25 +173,25 @@ var nextClaims = slices.Concat([]claim{
 	}},
 	{`cannot create pods`, func(s *state, name string, _ []string) bool {
 		return slices.ContainsFunc(s.objects["replicasets"], func(o api.Object) bool {
-			return o.GetName() == name && len(o.(*appsv1.ReplicaSet).Status.Conditions) > 0 // ReplicaFailure is the only one
+			return o.GetName() == name && len(o.(*appsv1.ReplicaSet).Status.Conditions) > 0 // ReplicaFailure is the only ReplicaSet condition
 		})
 	}},
 	{`(blocks? requests: .*|admits? requests again)`, func(s *state, name string, words []string) bool {
-		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.serves(p) } // the webhook has its name
+		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.serves(p) } // the webhook has the same name as its workload
 		return slices.ContainsFunc(s.pods(), answers) == strings.HasPrefix(words[0], "admit")
 	}},
 	{`receives? a snapshot from the etcd leader`, func(s *state, name string, _ []string) bool { return s.member(name).Up }},
 	{`(?:is|are) ignored by members of another etcd cluster`, func(s *state, name string, _ []string) bool {
-		return slices.Contains(s.machines[name].Processes, "etcd") // the witness knows the ID of only one cluster
+		return slices.Contains(s.machines[name].Processes, "etcd") // only the process is checked, because the reference run knows just one etcd cluster ID
 	}},
 }), lasting([]predicate{
 	{`(?:has|have) an etcd leader again`, func(s *state, name string, _ []string) bool {
-		return s.etcd.Leader != "" && s.member(name).Up // whether it had lost it, only the member knows
+		return s.etcd.Leader != "" && s.member(name).Up // only the member itself knows whether it had lost the leader
 	}},
 	{`fails? to start`, func(s *state, name string, _ []string) bool { return !s.running(name) }},
 }))
 
-// podClaims say what pods wait for. Something else may have been said before.
+// podClaims match statements about what pods are waiting for. They may follow other parts of a sentence.
 var podClaims = ofPods(lasting([]predicate{
 	{`(?:stays?|is|are) Terminating: (?:no kubelet confirms the end|its containers have time to end \(\w+\))`,
 		func(s *state, name string, _ []string) bool {
@@ -222,13 +222,13 @@ func ofPods(claims []claim) []claim {
 	return claims
 }
 
-// predicate is what a line says of an object, and whether it is so.
+// predicate pairs a pattern for a statement about an object with a function that evaluates it.
 type predicate struct {
 	form string
 	is   func(s *state, name string, words []string) bool
 }
 
-// around makes claims of what is so of each of several objects at some time close to the one that a line names.
+// claimsNear builds claims that a predicate holds for each named object at some point close to the stated time.
 func around(forms []predicate) []claim {
 	return about(forms, func(m *instant, is func(*state) bool) string {
 		const close = 2 * time.Second
@@ -237,12 +237,12 @@ func around(forms []predicate) []claim {
 	})
 }
 
-// each makes claims of what happens to each of several objects.
+// claimsOfTransition builds claims that a predicate becomes true for each named object at the stated time.
 func each(forms []predicate) []claim {
 	return about(forms, func(m *instant, is func(*state) bool) string { return m.turns(is) })
 }
 
-// lasting makes claims of what is still so of each of several objects.
+// claimsOfState builds claims that a predicate holds for each named object at the stated time.
 func lasting(forms []predicate) []claim {
 	return about(forms, func(m *instant, is func(*state) bool) string { return m.still(is) })
 }
@@ -266,10 +266,10 @@ func about(forms []predicate, check func(*instant, func(*state) bool) string) []
 	return all
 }
 
-// turns checks that something begins to hold at the time that a line names.
+// checkBecomesTrue checks that a condition becomes true at the stated time.
 func (m *instant) turns(holds func(*state) bool) string {
 	const near = 2100 * time.Millisecond
-	from := max(m.then-near, 0) // the screen shows whole seconds
+	from := max(m.then-near, 0) // allow for rounding, because the screen shows whole seconds
 	begun, ok := m.first(from, func(s *state) bool { return !holds(s) })
 	if ok && begun <= m.then+near {
 		if at, ok := m.first(begun, holds); ok && at <= m.then+near {
@@ -284,19 +284,21 @@ func (m *instant) turns(holds func(*state) bool) string {
 	return "that happens " + when(at, ok)
 }
 
-// ends reports whether the last of some failing requests ends then: a single one may have waited for long.
+// outageEndsThen reports whether one of a probe's outages ends at the stated time. Its last failed request may have
+// been sent much earlier.
 func (m *instant) ends(probe string) bool {
 	return slices.ContainsFunc(m.traffic, func(t runner.TrafficResult) bool {
 		return t.Name == probe && slices.ContainsFunc(t.Spells, func(s runner.Spell) bool { return near(m.then, s.To) })
 	})
 }
 
-// still checks that something holds at the time that a line is about.
+// checkHolds checks that a condition holds at the time that the statement is about.
 func (m *instant) still(holds func(*state) bool) string {
 	return wrongIf(!holds(m.witness.at(max(m.then, m.at))), "that is not so then")
 }
 
-// several checks that something happens to so many pods at the time that a line names, or still holds for them.
+// checkPodCount checks the stated number of pods for which a condition becomes true at the stated time, or currently
+// holds.
 func (m *instant) several(said string, is func(*state, string) bool) string {
 	const near = 1100 * time.Millisecond
 	then, before := max(m.then, m.at), m.witness.at(max(max(m.then, m.at)-near, m.at))
@@ -312,12 +314,12 @@ func (m *instant) several(said string, is func(*state, string) bool) string {
 		}
 	}
 	if n, err := strconv.Atoi(said); err == nil && n < len(begun) && 2*n >= len(begun) {
-		return "" // others follow a second later
+		return "" // the remaining pods follow a second later
 	}
 	return differs("are", len(begun), said)
 }
 
-// failsChecks reports whether a load balancer's checks of an API server can fail. They have no credentials.
+// failsChecks reports whether a load balancer's unauthenticated health checks of an API server can fail.
 func (m *instant) failsChecks(s *state, name string) bool {
 	return !s.api[name] || len(s.machines[name].Faults) > 0 || s.slow() ||
 		slices.Contains(m.scenario.Spec.Flags["kube-apiserver"], spec.Flag{Name: "anonymous-auth", Value: "false"})

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// webYAML is an application with a Service. Each trial has it, with its users.
+// webYAML defines a Deployment with a Service. Every trial includes it and sends it user traffic.
 const webYAML = `
   - |
     apiVersion: apps/v1
@@ -26,7 +26,7 @@ const webYAML = `
     metadata: {name: web}
     spec: {selector: {app: web}, ports: [{port: 80}]}`
 
-// others are applications that some trials have, too.
+// optionalWorkloads are manifests that only some trials include.
 var others = []string{`
   - |
     apiVersion: apps/v1
@@ -66,8 +66,8 @@ var clusters = []string{
 	"{controlPlanes: 2, workers: 2}", "{controlPlanes: 3, workers: 2, install: systemd}",
 }
 
-// mishaps are what may happen to a cluster. CP, WORKER and ANY stand for machines, COMPONENT for a program of a control
-// plane node, TIME for a length of time.
+// faultCommands are the command templates from which trials are built. CP, WORKER and ANY stand for machines, COMPONENT
+// for a control plane component, and TIME for a duration.
 var mishaps = []string{
 	"fault crash WORKER", "fault crash WORKER", "fault crash CP", "fault crash ANY ANY", "fault crash zone/b",
 	"fault reboot ANY --for TIME", "fault start role/worker role/control-plane",
@@ -89,8 +89,8 @@ var mishaps = []string{
 	"kubectl set resources deployment web --requests=cpu=3",
 }
 
-// randomScenario returns a scenario in which something happens to a cluster, and moments to look at it: the first just
-// after the last command.
+// randomScenario returns a scenario with random faults, and the times at which to check the screen. The first time is
+// just after the last command.
 func randomScenario(r *rand.Rand) (source string, moments []time.Duration) {
 	pick := func(from []string) string { return from[r.IntN(len(from))] }
 	cluster := pick(clusters)
@@ -125,9 +125,9 @@ func randomScenario(r *rand.Rand) (source string, moments []time.Duration) {
 		}
 		fmt.Fprintf(&b, "  - {at: %s, exit: any, background: true, run: '%s'}\n", at, strings.Join(words, " "))
 	}
-	for _, after := range []int{0, 1, 10, 60, 360} { // seconds
+	for _, after := range []int{0, 1, 10, 60, 360} { // offsets in seconds
 		after = 1000*after + r.IntN(1000*max(after*5, 1))
-		for range 2 { // the second one costs little: what was tried for the first is still known
+		for range 2 { // a second moment nearby is cheap, because the trial runs for the first are still cached
 			moments = append(moments, at+time.Duration(after)*time.Millisecond)
 			after += r.IntN(20_000)
 		}
@@ -136,7 +136,8 @@ func randomScenario(r *rand.Rand) (source string, moments []time.Duration) {
 	return b.String(), moments
 }
 
-// scenarioOf returns a scenario without steps: a cluster with the application web, others, and users.
+// scenarioOf returns a scenario without steps: a cluster with the web application, additional manifests and user
+// traffic.
 func scenarioOf(cluster string, others []string) string {
 	return "ksim: 1\nname: judged\nduration: 90m\ncluster: " + cluster + "\nmanifests:" + webYAML +
 		strings.Join(others, "") +

@@ -20,31 +20,31 @@ import (
 	"ksim/sim/hardware"
 )
 
-// witness is a run of the same scenario with the same seed as the one that the cockpit shows. It notes the true state
-// of the cluster after each event, and knows nothing of reports and screens.
+// referenceRun is a second run with the same scenario and seed as the one that the cockpit shows. It records the true
+// cluster state after each event, independently of reports and screens.
 type witness struct {
 	run     *runner.Run
 	seen    truth.Changes
-	states  []*state // in the order of time
+	states  []*state // the recorded states in chronological order
 	traffic []runner.TrafficResult
 	end     time.Duration
 }
 
-// state is the true state of a cluster from a time on, until the next state.
+// clusterState is the true state of a cluster from a given time until the next recorded state.
 type state struct {
 	since    time.Duration
 	machines map[string]truth.Machine
 	etcd     truth.Etcd
 	leaders  map[string][]string
-	api      map[string]bool // by machine: its API server is ready
+	api      map[string]bool // whether the API server on each machine is ready
 	objects  map[string][]api.Object
 }
 
-// watched are the resources whose objects a state has.
+// recordedResources lists the resources whose objects are stored in each clusterState.
 var watched = []*api.Resource{api.Pods, api.Nodes, api.Deployments, api.ReplicaSets, api.StatefulSets, api.DaemonSets,
 	api.PodDisruptionBudgets}
 
-// attend plays a scenario until a time. A command is typed at another time; "": none is.
+// recordReferenceRun runs a scenario until the given time. If command is not empty, it is typed at time at.
 func attend(s *scenario.Scenario, seed uint64, until, at time.Duration, command string) (*witness, error) {
 	r, err := runner.NewRun(s.Sandbox(scenario.MaxLength), runner.Options{Seed: &seed, Quiet: true})
 	if err != nil {
@@ -70,7 +70,7 @@ func attend(s *scenario.Scenario, seed uint64, until, at time.Duration, command 
 	return w, nil
 }
 
-// look notes what has changed.
+// recordState appends a new state if anything has changed.
 func (w *witness) look() {
 	world := w.run.Cluster.World()
 	changes := world.Changes()
@@ -90,7 +90,7 @@ func (w *witness) look() {
 		changed, now.machines = true, map[string]truth.Machine{}
 		for _, m := range world.Machines() {
 			machine := world.Inspect(m.Name)
-			machine.Containers = slices.Clone(machine.Containers) // they hold until the next event
+			machine.Containers = slices.Clone(machine.Containers) // the original slice is valid only until the next event
 			now.machines[m.Name] = machine
 		}
 	}
@@ -113,7 +113,7 @@ func (w *witness) look() {
 	for _, res := range watched {
 		if fresh(truth.InputOf(res.Plural)) {
 			objects := map[string][]api.Object{}
-			for plural, list := range now.objects { // any order: it is copied
+			for plural, list := range now.objects { // any order: the entries are copied into another map
 				objects[plural] = list
 			}
 			objects[res.Plural] = slices.Clone(world.Objects(res))
@@ -126,7 +126,7 @@ func (w *witness) look() {
 	}
 }
 
-// etcdText is what counts of etcd's state: not how far its log is.
+// etcdText summarizes the relevant parts of etcd's state for comparison, ignoring log progress.
 func etcdText(e *truth.Etcd) string {
 	var b strings.Builder
 	fmt.Fprint(&b, e.Leader, e.Quorum, e.ClusterID, e.Forgotten)
@@ -136,13 +136,14 @@ func etcdText(e *truth.Etcd) string {
 	return b.String()
 }
 
-// at returns the state at a time.
+// at returns the cluster state at time t.
 func (w *witness) at(t time.Duration) *state {
 	i := sort.Search(len(w.states), func(i int) bool { return w.states[i].since > t })
 	return w.states[max(i-1, 0)]
 }
 
-// first returns when something holds for the first time from a time on; false: it does not until the end.
+// firstTime returns the first time at or after from when a condition holds. It returns false if the condition never
+// holds before the run ends.
 func (w *witness) first(from time.Duration, holds func(*state) bool) (time.Duration, bool) {
 	i := sort.Search(len(w.states), func(i int) bool { return w.states[i].since > from })
 	for i = max(i-1, 0); i < len(w.states); i++ {
@@ -153,13 +154,14 @@ func (w *witness) first(from time.Duration, holds func(*state) bool) (time.Durat
 	return 0, false
 }
 
-// always reports whether something holds from one time to another.
+// holdsThroughout reports whether a condition holds for the whole interval from from to to.
 func (w *witness) always(from, to time.Duration, holds func(*state) bool) bool {
 	at, fails := w.first(from, func(s *state) bool { return !holds(s) })
 	return !fails || at > to
 }
 
-// requests returns how many requests of a probe were sent from one time to another while some failed, and how many did.
+// requests returns how many of a probe's requests were sent and how many failed in an interval. Only requests during
+// outages are counted.
 func (w *witness) requests(probe string, from, to time.Duration) (sent, failed int) {
 	for i := range w.traffic {
 		for _, s := range w.traffic[i].Spells {
@@ -174,7 +176,7 @@ func (w *witness) requests(probe string, from, to time.Duration) (sent, failed i
 	return sent, failed
 }
 
-// failing reports whether requests of a probe fail, and have failed for so long that users notice.
+// isFailing reports whether a probe's requests are failing, and have failed long enough for users to notice.
 func (w *witness) failing(probe string, at time.Duration) bool {
 	return slices.ContainsFunc(w.traffic, func(t runner.TrafficResult) bool {
 		return t.Name == probe && slices.ContainsFunc(t.Spells, func(s runner.Spell) bool {
@@ -183,7 +185,7 @@ func (w *witness) failing(probe string, at time.Duration) bool {
 	})
 }
 
-// node returns a Node as it stands in etcd; nil: there is none.
+// node returns the named Node as stored in etcd, or nil if there is none.
 func (s *state) node(name string) *corev1.Node {
 	for _, o := range s.objects["nodes"] {
 		if o.GetName() == name {
@@ -193,7 +195,7 @@ func (s *state) node(name string) *corev1.Node {
 	return nil
 }
 
-// ready returns the state of a node's condition Ready; "": it has none, or there is no such node.
+// readyStatus returns the status of a Node's Ready condition, or "" if the condition or the Node does not exist.
 func (s *state) ready(node string) string {
 	if n := s.node(node); n != nil {
 		for _, c := range n.Status.Conditions {
@@ -216,7 +218,7 @@ func (s *state) pods() []*corev1.Pod {
 	return all
 }
 
-// runs reports whether all containers of a pod really run, on a machine that works.
+// isPodRunning reports whether all of a pod's containers are actually running on a machine that is up.
 func (s *state) runs(pod *corev1.Pod) bool {
 	m := s.machines[pod.Spec.NodeName]
 	running := 0
@@ -228,22 +230,22 @@ func (s *state) runs(pod *corev1.Pod) bool {
 	return m.Up && running >= len(pod.Spec.Containers)
 }
 
-// isReady reports whether the API says that a pod can serve requests.
+// isReady reports whether the pod's Ready condition is True.
 func isReady(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
-// serves reports whether a pod can really serve requests: it runs, its kubelet last said that it is ready, and others
-// reach its machine.
+// isServing reports whether a pod can actually serve requests: it is running, its kubelet last reported it as ready,
+// and its machine is reachable.
 func (s *state) serves(pod *corev1.Pod) bool {
 	node := pod.Spec.NodeName
 	return s.runs(pod) && (isReady(pod) || s.ready(node) == "Unknown") && !s.has(node, "cut off from every") &&
 		!s.has(node, "stands still")
 }
 
-// missing lists the workloads that have fewer working pods than they should, and other pods that do not work.
+// missingPods lists the workloads that have fewer working pods than desired, and standalone pods that do not work.
 func (s *state) missing(works func(*corev1.Pod) bool) []string {
 	serving, there, pods := map[string]int{}, map[string]int{}, s.pods()
 	var all []string
@@ -264,7 +266,7 @@ func (s *state) missing(works func(*corev1.Pod) bool) []string {
 	for _, plural := range []string{"deployments", "statefulsets", "daemonsets"} {
 		for _, o := range s.objects[plural] {
 			wanted := wantedBy(o)
-			if plural == "daemonsets" { // its status does not count those on lost nodes
+			if plural == "daemonsets" { // a DaemonSet's status does not count pods on lost nodes
 				wanted = max(wanted, there[o.GetName()])
 			}
 			if o.GetNamespace() != "kube-system" && serving[o.GetName()] < wanted {
@@ -287,7 +289,7 @@ func wantedBy(workload api.Object) int {
 	return 0
 }
 
-// workloadOf returns the name of a pod's workload; "": it has none.
+// workloadOf returns the name of the workload that owns a pod, or "" if there is none.
 func (s *state) workloadOf(p *corev1.Pod) string {
 	if len(p.OwnerReferences) == 0 {
 		return ""
@@ -301,7 +303,7 @@ func (s *state) workloadOf(p *corev1.Pod) string {
 	return owner.Name
 }
 
-// has reports whether a machine has a fault whose label has the given prefix.
+// hasFault reports whether a machine has a fault whose label has the given prefix.
 func (s *state) has(machine, fault string) bool {
 	fault = strings.NewReplacer("paused machine", "stands still").Replace(fault)
 	return slices.ContainsFunc(s.machines[machine].Faults, func(f hardware.Fault) bool {
@@ -309,24 +311,24 @@ func (s *state) has(machine, fault string) bool {
 	})
 }
 
-// troubled reports whether something is wrong with a node or its machine.
+// isUnhealthy reports whether a node is not Ready, or its machine is off or has a fault.
 func (s *state) troubled(node string) bool {
 	m := s.machines[node]
 	return node != "" && (!m.Up || len(m.Faults) > 0 || s.ready(node) != "True")
 }
 
-// works reports whether the API takes writes.
+// acceptsWrites reports whether the Kubernetes API accepts writes.
 func (s *state) works() bool {
 	return s.etcd.Quorum && s.etcd.Leader != "" && slices.Contains(slices.Collect(maps.Values(s.api)), true)
 }
 
-// slow reports whether etcd may answer so late that a single request fails while all is ready: health checks of load
-// balancers, and renewals of locks.
+// hasSlowEtcd reports whether etcd may be slow enough for single requests, such as load balancer health checks and
+// Lease renewals, to fail although everything is ready.
 func (s *state) slow() bool {
 	return slices.ContainsFunc(s.etcd.Members, func(m truth.Member) bool { return s.has(m.Machine, "slow disk") })
 }
 
-// led reports whether an instance of a component leads on a machine that works.
+// hasLeader reports whether a component has an active leader on a working machine.
 func (s *state) led(component string) bool {
 	return slices.ContainsFunc(s.leaders[component], func(name string) bool {
 		return s.machines[name].Up && !s.has(name, "stands still") && !s.has(name, "paused "+component) &&
@@ -334,7 +336,7 @@ func (s *state) led(component string) bool {
 	})
 }
 
-// named returns the pods that a short name means: web-..nn7g9.
+// podsNamed returns the pods that match a name, which may be abbreviated as in web-..nn7g9.
 func (s *state) named(name string) []*corev1.Pod {
 	begin, end, short := strings.Cut(name, "..")
 	return slices.DeleteFunc(s.pods(), func(p *corev1.Pod) bool {
@@ -342,7 +344,7 @@ func (s *state) named(name string) []*corev1.Pod {
 	})
 }
 
-// running reports whether a process runs, such as the scheduler on cp-2, or all containers of a pod.
+// isRunning reports whether a process, such as "scheduler on cp-2", or all containers of a pod are running.
 func (s *state) running(name string) bool {
 	if process, machine, ok := strings.Cut(name, " on "); ok {
 		return slices.ContainsFunc(s.machines[machine].Processes, func(p string) bool {
@@ -362,7 +364,7 @@ func (s *state) member(machine string) truth.Member {
 	return truth.Member{}
 }
 
-// voters returns how many voting members of etcd run, and how many there are.
+// voters returns the number of running voting etcd members, and the total number of voting members.
 func (s *state) voters() (up, all int) {
 	for _, m := range s.etcd.Members {
 		if m.Role != "learner" {
@@ -374,7 +376,7 @@ func (s *state) voters() (up, all int) {
 	return up, all
 }
 
-// connected returns how many members of etcd work.
+// connectedMembers returns the number of working etcd members.
 func (s *state) connected() (n int) {
 	for _, m := range s.etcd.Members {
 		if m.Connected {
@@ -384,11 +386,11 @@ func (s *state) connected() (n int) {
 	return n
 }
 
-// troubles lists what is wrong in a cluster at a time.
+// problemsAt lists the cluster's problems at a given time.
 func (j *judge) troubles(at time.Duration) []string {
 	s := j.witness.at(at)
 	all := s.missing(s.serves)
-	for name, m := range s.machines { // any order: sorted
+	for name, m := range s.machines { // any order: the result is sorted below
 		if !m.Up {
 			all = append(all, name+" is off")
 		}
@@ -405,16 +407,16 @@ func (j *judge) troubles(at time.Duration) []string {
 		}
 	}
 	for _, m := range s.etcd.Members {
-		if m.Machine != "" && !m.Connected || m.Alarm != "" { // else nobody has started it yet
+		if m.Machine != "" && !m.Connected || m.Alarm != "" { // a member without a machine has not been started yet
 			all = append(all, "etcd on "+m.Machine+" does not work")
 		}
 	}
-	for machine, ready := range s.api { // any order: sorted
+	for machine, ready := range s.api { // any order: the result is sorted below
 		if !ready {
 			all = append(all, "the API server on "+machine+" is not ready")
 		}
 	}
-	for component := range s.leaders { // any order: sorted
+	for component := range s.leaders { // any order: the result is sorted below
 		if !s.led(component) {
 			all = append(all, "no "+component+" leads")
 		}

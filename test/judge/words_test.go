@@ -12,7 +12,7 @@ import (
 
 var patterns = map[string]*regexp.Regexp{}
 
-// compiled compiles each regular expression once.
+// compiled compiles a regular expression and caches the result.
 func compiled(pattern string) *regexp.Regexp {
 	if patterns[pattern] == nil {
 		patterns[pattern] = regexp.MustCompile(pattern)
@@ -31,13 +31,13 @@ func differs(what string, is int, said string) string {
 	return wrongIf(strconv.Itoa(is) != said, fmt.Sprintf("%d %s", is, what))
 }
 
-// clockOf reads a time that a sentence names.
+// parseClock parses a time as the UI shows it.
 func clockOf(text string) time.Duration {
 	t, _ := scenario.ReadClock(text)
 	return t
 }
 
-// near reports whether a time is the one that was shown, in whole seconds.
+// withinASecond reports whether the actual time matches the time shown, which is in whole seconds.
 func near(shown, is time.Duration) bool { return (shown - is).Abs() <= time.Second }
 
 func when(at time.Duration, ok bool) string {
@@ -47,7 +47,7 @@ func when(at time.Duration, ok bool) string {
 	return "at " + scenario.Clock(at)
 }
 
-// componentOf returns the name of a program: kube-scheduler for scheduler.
+// componentOf maps a display name to a program name, such as scheduler to kube-scheduler.
 func componentOf(name string) string {
 	if name == "API server" {
 		return "kube-apiserver"
@@ -55,11 +55,11 @@ func componentOf(name string) string {
 	return "kube-" + strings.ReplaceAll(name, " ", "-")
 }
 
-// namesIn takes a list of names apart: worker-1, worker-2 and cp-1..3.
+// namesIn expands a list such as "worker-1, worker-2 and cp-1..3" into individual names.
 func namesIn(list string) []string {
 	var names []string
 	for _, part := range strings.Split(strings.ReplaceAll(list, " and ", ", "), ", ") {
-		if strings.HasSuffix(part, " more") { // so many are not named
+		if strings.HasSuffix(part, " more") { // skip "N more", which names no machine
 			continue
 		}
 		first, last, ranges := strings.Cut(part, "..")

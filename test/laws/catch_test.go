@@ -13,7 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLawsCatchViolations gives each law one sin and its nearest virtue: the first is found, the second is not.
+// TestRulesCatchViolations gives each rule a violation and a similar valid snippet, and checks that only the violation
+// is reported.
 func TestLawsCatchViolations(t *testing.T) {
 	caught := map[string]bool{}
 	for _, c := range []struct {
@@ -64,7 +65,8 @@ func TestLawsCatchViolations(t *testing.T) {
 	}
 }
 
-// TestLawsHoldWhereTheyShould: wall time is for the command line, never for the simulation; tests may use goroutines.
+// TestRulesApplyOnlyInTheirScope checks that the command line may use wall-clock time but the simulation may not, and
+// that tests may use goroutines.
 func TestLawsHoldWhereTheyShould(t *testing.T) {
 	clock := `import "time"; var _ = time.Now()`
 	assert.NotEmpty(t, judge(t, "virtual-time", "internal/scenario/a.go", clock))
@@ -72,7 +74,7 @@ func TestLawsHoldWhereTheyShould(t *testing.T) {
 	assert.Empty(t, judge(t, "no-concurrency", "sim/a_test.go", `func f() { go f() }`))
 }
 
-// TestExceptionsAreRatchets: an exception excuses what it names, up to its limit and no further.
+// TestExceptionsAreRatchets checks that an exception covers only what it names, and only up to its limit.
 func TestExceptionsAreRatchets(t *testing.T) {
 	before := exceptions
 	defer func() { exceptions = before }()
@@ -85,7 +87,7 @@ func TestExceptionsAreRatchets(t *testing.T) {
 	assert.Len(t, used, 1)
 }
 
-// TestExceptionsNameLawsAndReasons: an exception without a reason, or of no law, is a mistake.
+// TestExceptionsNameRulesAndReasons checks that every exception has a reason and refers to an existing rule.
 func TestExceptionsNameLawsAndReasons(t *testing.T) {
 	seen := map[string]bool{}
 	for _, l := range laws {
@@ -97,7 +99,7 @@ func TestExceptionsNameLawsAndReasons(t *testing.T) {
 	}
 }
 
-// judge applies one law to a file made of the declarations given.
+// applyRule applies one rule to a file that consists of the given declarations.
 func judge(t *testing.T, name, path, declarations string) []finding {
 	t.Helper()
 	text := "package a\n" + declarations + "\n"
@@ -106,7 +108,7 @@ func judge(t *testing.T, name, path, declarations string) []finding {
 	require.NoError(t, err)
 	info := &types.Info{Uses: map[*ast.Ident]types.Object{}, Types: map[ast.Expr]types.TypeAndValue{}}
 	config := types.Config{Importer: noImports{}, Error: func(error) {}}
-	_, _ = config.Check("a", fset, []*ast.File{file}, info) // cannot fail: imports are missing on purpose
+	_, _ = config.Check("a", fset, []*ast.File{file}, info) // type errors are expected, because imports are deliberately not resolved
 	s := &source{path: path, fset: fset, file: file, info: info, lines: strings.Split(text, "\n")}
 	for _, l := range laws {
 		if l.name == name {
@@ -117,7 +119,8 @@ func judge(t *testing.T, name, path, declarations string) []finding {
 	return nil
 }
 
-// noImports resolves nothing: the type checker then knows an import by its path alone, which is all that the laws need.
+// noImports is an importer that resolves nothing. The type checker still knows each import's path, which is all that
+// the rules need.
 type noImports struct{}
 
 func (noImports) Import(string) (*types.Package, error) { return nil, errors.New("not needed") }

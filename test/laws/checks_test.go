@@ -1,6 +1,6 @@
 package laws_test
 
-// The checks of the laws. laws_test.go lists them.
+// This file implements the checks for the rules that are listed in laws_test.go.
 
 import (
 	"fmt"
@@ -42,7 +42,7 @@ func checkImports(s *source) (found []finding) {
 	return found
 }
 
-// bannedImports and what to use in their place.
+// bannedImports maps each banned import to the reason or its replacement.
 var bannedImports = map[string]string{
 	"context":       "a lifetime is a sim.Scope, a deadline is an argument",
 	"sync":          "one event runs at a time",
@@ -62,7 +62,7 @@ var bannedImports = map[string]string{
 	"syscall":       "nothing outside is called",
 }
 
-// bannedCalls and what to use in their place.
+// bannedCalls maps each banned function to its replacement.
 var bannedCalls = map[string]string{
 	"time.Now": "Scope.Now or Machine.Clock", "time.Since": "Time.Sub", "time.Until": "Time.Sub",
 	"time.Sleep": "Proc.Sleep", "time.After": "Scope.After", "time.AfterFunc": "Scope.After",
@@ -118,7 +118,7 @@ func checkConcurrency(s *source) (found []finding) {
 	return found
 }
 
-// checkMessages finds who searches, cuts or parses the message of a trace event: its other fields say what it is.
+// checkMessages finds code that searches, splits or parses a trace event's Message instead of using its typed fields.
 func checkMessages(s *source) (found []finding) {
 	ast.Inspect(s.file, func(n ast.Node) bool {
 		call, ok := n.(*ast.CallExpr)
@@ -144,7 +144,7 @@ func checkMessages(s *source) (found []finding) {
 	return found
 }
 
-// checkPackageState finds writes to package-level variables: tables are fine, memory is not.
+// checkPackageState finds writes to package-level variables. Read-only tables are allowed, but mutable state is not.
 func checkPackageState(s *source) (found []finding) {
 	written := func(e ast.Expr, how string) {
 		if v := s.packageVariable(e); v != "" {
@@ -175,7 +175,7 @@ func checkPackageState(s *source) (found []finding) {
 	return found
 }
 
-// packageVariable returns the name of the package-level variable that an expression is, or is a part of.
+// packageVariable returns the name of the package-level variable that an expression refers to or is part of, or "".
 func (s *source) packageVariable(e ast.Expr) string {
 	for {
 		switch x := e.(type) {
@@ -250,7 +250,7 @@ func checkMapOrder(s *source) (found []finding) {
 	return found
 }
 
-// checkLeftovers finds what must not be merged: notes to oneself without an owner, and paths of somebody's machine.
+// checkLeftovers finds text that must not be merged: work notes without an owner, and paths on a developer's machine.
 func checkLeftovers(s *source) (found []finding) {
 	for i, line := range s.lines {
 		_, comment, _ := strings.Cut(line, "//")

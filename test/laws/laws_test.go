@@ -1,6 +1,6 @@
-// Package ksim_test holds the laws of the source: what docs/architecture.md promises and a compiler does not see.
-// TestLaws checks every file; TestLawsCatchViolations shows each law the sin that it is for.
-// One package alone:  go test . -run 'TestLaws/sim/raft$'
+// Package laws_test enforces the source code rules from docs/architecture.md that the compiler cannot check. TestLaws
+// checks every file, and TestRulesCatchViolations checks that each rule detects a violation. To check a single package:
+// go test ./test/laws -run 'TestLaws/sim/raft$'
 package laws_test
 
 import (
@@ -24,7 +24,8 @@ const module = "ksim"
 
 const kubeletTypes = "sim/node/kubelet/configfile/v1beta1/types.go"
 
-// exceptions are the places that may break a law, each with its reason: a ratchet. One that is not needed must go.
+// exceptions lists the places that may break a rule, each with a reason. An exception that is no longer needed must be
+// removed.
 var exceptions = []exception{
 	{"sim/kernel.go", "virtual-time", "runtime/debug", 0, "the stack of a panic, for its message"},
 	{"sim/proc.go", "virtual-time", "runtime/debug", 0, "the stack of a panic, for its message"},
@@ -39,16 +40,16 @@ var exceptions = []exception{
 }
 
 type exception struct {
-	path   string // of a file, or of a package for laws about packages
+	path   string // a file path, or a package path for rules about packages
 	law    string
-	what   string // found in what is excused; "" for all of it
-	max    int    // for limits: it may not grow beyond this
+	what   string // a substring of the findings to excuse; "" excuses all of them
+	max    int    // for size limits, the largest size that is excused
 	reason string
 }
 
-// source is one Go file with what the laws look at.
+// sourceFile is a parsed Go file with the type information that the rules need.
 type source struct {
-	path  string // from the project's root
+	path  string // the path relative to the repository root
 	fset  *token.FileSet
 	file  *ast.File
 	info  *types.Info
@@ -57,18 +58,18 @@ type source struct {
 
 type finding struct {
 	line int
-	size int // of what exceeds a limit
+	size int // the measured size, for findings about a size limit
 	what string
 }
 
 type law struct {
 	name  string
-	under []string // the trees it holds in; none: everywhere
-	tests bool     // holds in test files too
+	under []string // the directory trees in which the rule applies; empty means everywhere
+	tests bool     // the rule also applies to test files
 	check func(*source) []finding
 }
 
-// virtual is where only virtual time exists.
+// virtualTimeDirs lists the directory trees that must use only virtual time.
 var virtual = []string{"sim", "internal/scenario", "internal/teach/drill", "internal/teach/learn",
 	"internal/teach/proof", "internal/teach/shrink", "internal/plan/experiment", "internal/plan/outage",
 	"internal/plan/whatif"}
@@ -94,7 +95,7 @@ func TestLaws(t *testing.T) {
 		byPackage[dir] = append(byPackage[dir], s)
 	}
 	dirs := make([]string, 0, len(byPackage))
-	for dir := range byPackage { // any order: sorted below
+	for dir := range byPackage { // any order: the directories are sorted below
 		dirs = append(dirs, dir)
 	}
 	sort.Strings(dirs)
@@ -142,7 +143,8 @@ func (s *source) findings(l law) []finding {
 	return l.check(s)
 }
 
-// load parses and type-checks the project (test files are only parsed). Types of the libraries come from export data.
+// loadSources parses and type-checks the project. Test files are only parsed, and the types of dependencies come from
+// export data.
 func load(t *testing.T) []*source {
 	t.Helper()
 	config := &packages.Config{
@@ -199,7 +201,7 @@ func newSource(t *testing.T, path string, fset *token.FileSet, file *ast.File, i
 
 func (s *source) line(n ast.Node) int { return s.fset.Position(n.Pos()).Line }
 
-// says reports whether the node's line, or the one above it, holds a comment that starts with the waiver and a reason.
+// hasWaiver reports whether the node's line or the line above has a comment with the given waiver tag and a reason.
 func (s *source) says(n ast.Node, waiver string) bool {
 	line := s.line(n)
 	for _, i := range []int{line - 1, line - 2} {
@@ -214,7 +216,7 @@ func (s *source) says(n ast.Node, waiver string) bool {
 	return false
 }
 
-// packageOf returns the import path that an identifier stands for, "" when it is not a package.
+// packageOf returns the import path that an identifier refers to, or "" if it is not a package name.
 func (s *source) packageOf(e ast.Expr) string {
 	id, ok := e.(*ast.Ident)
 	if !ok {
@@ -226,10 +228,10 @@ func (s *source) packageOf(e ast.Expr) string {
 	return ""
 }
 
-// root is the folder of the public API, whose import path is that of the module.
+// root is the directory of the public API, whose import path is the module path.
 const root = "."
 
-// layers, lowest first: a package may import what stands on a line above its own, or beside it.
+// layers lists the architectural layers, lowest first. A package may import only from its own layer and lower ones.
 var layers = []string{
 	"sim", "sim/hardware", "sim/userland", "sim/api", "sim/raft", "sim/controlplane", "sim/node", "sim/lb",
 	"sim/cluster", "sim/shell", "sim/gateway",
@@ -239,7 +241,8 @@ var layers = []string{
 	"simtest", "cmd",
 }
 
-// apart names pairs that stand one above the other and still may not meet: the package, what it must not know, and why.
+// forbiddenImports lists imports that the layers would allow but that are still banned. Each entry holds the importing
+// package, the banned import and the reason.
 var apart = [][3]string{
 	{"sim/raft", "sim/api", "etcd knows keys and bytes, nothing of Kubernetes"},
 	{"sim/raft", "k8s.io/", "etcd knows keys and bytes, nothing of Kubernetes"},
@@ -262,7 +265,7 @@ var apart = [][3]string{
 	{"", "k8s.io/client-go/util/workqueue", "it owns goroutines and wall time"},
 }
 
-// layerOf returns the index of the most specific layer that holds a package, or -1.
+// layerOf returns the index of the most specific layer that contains a package, or -1.
 func layerOf(dir string) int {
 	found := -1
 	for i, layer := range layers {

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// accuracyHead is the beginning of docs/accuracy.md; %d: runs of ksim.
+// accuracyHead is the introduction of docs/accuracy.md. The %d is the number of simulated runs.
 const accuracyHead = `<!-- written by go test ./test/scenarios -run Accuracy -update, from testdata/measured.yaml -->
 # How accurate ksim is
 
@@ -57,13 +57,13 @@ ksim follows the source code and the documentation here. Nobody has compared it 
 
 `
 
-// difference is a row of the page's first table.
+// difference is a row of the accuracy page's first table, with the size of the deviation for sorting.
 type difference struct {
 	apart float64
 	row   string
 }
 
-// page writes docs/accuracy.md.
+// renderPage returns the content of docs/accuracy.md.
 func (m *measured) page(t *testing.T, simulated map[string]extent) string {
 	t.Helper()
 	var open, all strings.Builder
@@ -102,7 +102,7 @@ func (m *measured) page(t *testing.T, simulated map[string]extent) string {
 	return page.String()
 }
 
-// notKept lists the expectations of recordings that some of ksim's runs do not keep.
+// renderFailedExpectations lists the recordings' expectations that fail in some simulated runs.
 func (m *measured) notKept(simulated map[string]extent) string {
 	text := ""
 	for _, r := range m.Recordings {
@@ -120,7 +120,7 @@ func (m *measured) notKept(simulated map[string]extent) string {
 		"| failure | expectation | runs |\n|---|---|---|\n" + text
 }
 
-// howTo says how a recording was made and how to repeat it.
+// writeInstructions describes how a recording was made and how to repeat it.
 func (m *measured) howTo(t *testing.T, page *strings.Builder, r *measuredRecording) {
 	t.Helper()
 	known := slices.ContainsFunc(m.Setups, func(s setup) bool { return s.Name == r.Setup })
@@ -133,7 +133,7 @@ func (m *measured) howTo(t *testing.T, page *strings.Builder, r *measuredRecordi
 	}
 }
 
-// rest tells of recordings without times, of finer figures, and of the setups.
+// writeAppendix describes the recordings without timings, the more detailed figures, and the measurement setups.
 func (m *measured) rest(page *strings.Builder) {
 	page.WriteString("\n### Without times\n\nThese were recorded, too, and ksim's tests play them:\n\n")
 	for _, r := range m.Alike {
@@ -147,7 +147,7 @@ func (m *measured) rest(page *strings.Builder) {
 	}
 }
 
-// outputs says how many of the commands that were typed print what they did there.
+// renderOutputComparison reports how many recorded commands print different output in ksim.
 func (m *measured) outputs(t *testing.T) string {
 	t.Helper()
 	text := "\nOf the commands whose output was recorded, these print something else in ksim, apart from names,\n" +
@@ -161,7 +161,7 @@ func (m *measured) outputs(t *testing.T) string {
 				all++
 			}
 		}
-		for _, n := range r.reached { // any order: it is a sum
+		for _, n := range r.reached { // any order: the counts are summed
 			equal += n
 		}
 		text += fmt.Sprintf("| %s | %d | %d | `go test ./test/scenarios -v -run RecordedCommands/%s$ -recorded all` |\n",
@@ -180,7 +180,7 @@ func (m *measured) outputs(t *testing.T) string {
 		"`go test ./sim/shell/etcdctl -v -recorded all` |\n", len(outputs)-n, len(outputs))
 }
 
-// anchor is the name by which a link finds a heading.
+// anchor returns the Markdown link anchor for a heading.
 func anchor(heading string) string {
 	var name strings.Builder
 	for _, r := range strings.ToLower(heading) {
@@ -194,7 +194,7 @@ func anchor(heading string) string {
 	return name.String()
 }
 
-// measured is the figure's cell for the real programs.
+// formatMeasured returns the table cell with the figure's values from the real programs.
 func (f *figure) measured() string {
 	text := f.told(extent{f.Real[0], f.Real[len(f.Real)-1]})
 	if f.N > 1 {
@@ -203,7 +203,7 @@ func (f *figure) measured() string {
 	return text
 }
 
-// told writes a range: 43.1 to 53 s.
+// formatRange formats a range of values, such as "43.1 to 53 s".
 func (f *figure) told(k extent) string {
 	text := short(k.least)
 	if most := short(k.most); most != text {
@@ -215,7 +215,7 @@ func (f *figure) told(k extent) string {
 	return text + " s"
 }
 
-// short writes a number with as many digits as say something.
+// formatNumber rounds a number to two decimals if it is below 10, and to one decimal otherwise.
 func short(value float64) string {
 	digits := 10.0
 	if value < 10 {

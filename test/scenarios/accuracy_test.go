@@ -27,13 +27,13 @@ const (
 	measuredFile  = "testdata/measured.yaml"
 	simulatedFile = "testdata/simulated.tsv"
 	accuracyPage  = "../../docs/accuracy.md"
-	// simulatedRuns is how many runs, with the seeds from 1 on, the page says what ksim does in.
+	// simulatedRuns is the number of runs, with seeds starting at 1, behind the accuracy page's figures for ksim.
 	simulatedRuns = 20
-	// precise is how well the real programs' times are known, in seconds; likewise as a part of the time.
+	// The uncertainty of the real measurements, in seconds and as a fraction of the measured time.
 	precise, partly = 0.1, 0.01
 )
 
-// measured is testdata/measured.yaml, whose head says what the fields are.
+// measurements is the content of testdata/measured.yaml, whose header documents the fields.
 type measured struct {
 	Setups     []setup
 	Recordings []measuredRecording
@@ -56,7 +56,7 @@ type figure struct {
 	Evicted                             bool
 }
 
-// extent is what a figure came to in several runs.
+// valueRange is the minimum and maximum of a figure over several runs.
 type extent struct{ least, most float64 }
 
 func readMeasured(t *testing.T) *measured {
@@ -69,7 +69,7 @@ func readMeasured(t *testing.T) *measured {
 	return m
 }
 
-// in returns what the figure is in a run. A run that did not go as its expectations say may lack it.
+// valueIn returns the figure's value in a run. The value may be missing if the run's expectations failed.
 func (f *figure) in(t *testing.T, r *runner.Result) (value float64, found bool) {
 	t.Helper()
 	switch {
@@ -102,7 +102,7 @@ func (f *figure) in(t *testing.T, r *runner.Result) (value float64, found bool) 
 	return 0, false
 }
 
-// from is the moment that a figure is counted from: of a step, or of an expectation.
+// startTime returns the time from which a figure is measured: that of a step or of an expectation.
 func (f *figure) from(t *testing.T, r *runner.Result) float64 {
 	if at, found := becameTrue(r, f.Since); f.Since != "" && found {
 		return at
@@ -127,8 +127,8 @@ func (f *figure) step(t *testing.T, r *runner.Result, name string) *runner.StepR
 	return &r.Steps[i]
 }
 
-// differs reports whether the real programs did something else than ksim: one measurement lies outside of what ksim's
-// runs came to, or of several more than half of their range does.
+// differs reports whether the real programs behaved differently from ksim: a single measurement, or more than half of
+// the measured range, lies outside the simulated range.
 func (f *figure) differs(k extent) bool {
 	least, most := f.Real[0], f.Real[len(f.Real)-1]
 	unsure := f.unsure()
@@ -136,7 +136,7 @@ func (f *figure) differs(k extent) bool {
 	return common < (most-least)/2
 }
 
-// unsure is how far the measurement may be wrong.
+// uncertainty returns the possible error of the figure's measurement.
 func (f *figure) unsure() float64 {
 	if f.counts() {
 		return 0
@@ -144,22 +144,22 @@ func (f *figure) unsure() float64 {
 	return max(precise, partly*f.Real[0])
 }
 
-// counts reports whether the figure is a number, not a time.
+// isCount reports whether the figure is a count rather than a duration.
 func (f *figure) counts() bool { return f.Evicted || f.Failed != "" }
 
-// apart is how far the measurements are from what ksim's runs came to, as a part of the figure.
+// relativeDeviation returns the gap between the measured and simulated ranges, as a fraction of the measured value.
 func (f *figure) apart(k extent) float64 {
 	least, most := f.Real[0], f.Real[len(f.Real)-1]
 	return max(k.least-most, least-k.most, 0) / max(least, 1)
 }
 
-// open is by how much more ksim's runs differ from each other than the measurements.
+// excessSpread returns how much wider the simulated range is than the measured range.
 func (f *figure) open(k extent) float64 {
 	return k.most - k.least - (f.Real[len(f.Real)-1] - f.Real[0])
 }
 
-// TestAccuracyPageSaysWhatWasRecorded: docs/accuracy.md is what testdata says of the real programs and of ksim, and
-// speaks of every recording that is played.
+// TestAccuracyPageSaysWhatWasRecorded checks that docs/accuracy.md matches the measured and simulated values in
+// testdata, and covers every recording.
 func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
 	m := readMeasured(t)
 	files, err := filepath.Glob("testdata/truth/*.yaml")
@@ -188,10 +188,10 @@ func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
 	assert.True(t, page == string(text), "docs/accuracy.md is out of date: go test ./test/scenarios -run Accuracy -update")
 }
 
-// notKept begins the lines of testdata/simulated.tsv that name an expectation which some runs did not keep.
+// failedExpectationPrefix marks the lines in testdata/simulated.tsv that name an expectation that failed in some runs.
 const notKept = "not kept: "
 
-// simulateAll plays the recordings with many seeds and writes what their figures come to.
+// simulateAll runs every recording with many seeds and writes the ranges of its figures to testdata/simulated.tsv.
 func simulateAll(t *testing.T, m *measured) {
 	t.Helper()
 	lines := make([]string, len(m.Recordings))
@@ -203,7 +203,7 @@ func simulateAll(t *testing.T, m *measured) {
 	require.NoError(t, os.WriteFile(simulatedFile, []byte(strings.Join(lines, "")), 0o644))
 }
 
-// simulate returns the lines of one recording.
+// simulate runs one recording with many seeds and returns its lines for testdata/simulated.tsv.
 func simulate(t *testing.T, recording *measuredRecording) string {
 	t.Helper()
 	figures, failed := map[string]extent{}, map[string]int{}
@@ -235,8 +235,8 @@ func simulate(t *testing.T, recording *measuredRecording) string {
 	return text
 }
 
-// readSimulated reads what the figures of each scenario came to, by the scenario's name and the figure's; for an
-// expectation that was not always kept, in how many runs of how many.
+// readSimulated returns the simulated range of each figure, keyed by scenario and figure name. For an expectation that
+// failed in some runs, the range holds the number of failures and the number of runs.
 func readSimulated(t *testing.T) map[string]extent {
 	t.Helper()
 	text, err := os.ReadFile(simulatedFile)
@@ -253,8 +253,8 @@ func readSimulated(t *testing.T) map[string]extent {
 	return all
 }
 
-// holdSimulated checks that a run is like those that docs/accuracy.md tells of: no figure is further outside their
-// range than half of it. So the page need not be written again when only luck has changed.
+// checkAgainstSimulated checks that a run is consistent with docs/accuracy.md: no figure is outside the documented
+// range by more than half its width. Random variation alone therefore does not require regenerating the page.
 func holdSimulated(t *testing.T, m *measured, all map[string]extent, r *runner.Result) {
 	t.Helper()
 	for _, recording := range m.Recordings {

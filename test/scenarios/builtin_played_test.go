@@ -12,8 +12,9 @@ import (
 	"ksim/internal/thorough"
 )
 
-// Each built-in scenario goes as it says, and each drill begins with what its steps should bring about. The seed is one
-// that CI does not play: it proves scenarios with two others (ksim check), and compares the digests of their runs.
+// Every built-in scenario must pass its expectations, and every drill must start in the state that its steps set up.
+// The test uses a seed that CI does not otherwise cover; CI runs ksim check with two other seeds and compares the
+// digests.
 func TestBuiltinScenariosDoWhatTheySay(t *testing.T) {
 	seed := uint64(3)
 	for _, name := range scenario.Builtins() {

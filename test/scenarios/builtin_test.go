@@ -12,7 +12,7 @@ import (
 	"ksim/internal/scenario"
 )
 
-// The list reads only parts of each file; it must say what the whole file says.
+// The scenario list parses only part of each file, so its summaries must agree with a full parse.
 func TestSummariesSayWhatTheFilesSay(t *testing.T) {
 	all, err := scenario.Summaries()
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func TestBuiltinsAreSortedByName(t *testing.T) {
 	}
 }
 
-// Built-in drills grade nothing that a learner could write into the API instead of achieving it.
+// Built-in drills must not grade any status that a learner could fake by writing it to the API.
 func TestBuiltinDrillsBelieveNoStatus(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		from, err := scenario.Builtin(name)
@@ -47,7 +47,8 @@ func TestBuiltinDrillsBelieveNoStatus(t *testing.T) {
 	}
 }
 
-// The title stands above the question, so it must not say what only the right choice says: at most half of its words.
+// The title is shown above a question, so it must not give away the answer. It may contain at most half of the correct
+// choice's words that appear nowhere else in the question.
 func TestTitlesDoNotAnswerTheirQuestions(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		from, err := scenario.Builtin(name)
@@ -73,7 +74,7 @@ func TestTitlesDoNotAnswerTheirQuestions(t *testing.T) {
 	}
 }
 
-// stems returns the beginnings of the longer words of a text, so that refused is the same as refuses.
+// stems returns the first five letters of each longer word in a text, so that "refused" matches "refuses".
 func stems(text string) []string {
 	words := regexp.MustCompile(`[a-z]{4,}`).FindAllString(strings.ToLower(text), -1)
 	for i, w := range words {

@@ -9,8 +9,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// All clocks show the scenario's time at 0:00, however long its cluster takes to come up: Pending pods keep the second
-// one waiting for five minutes.
+// All clocks show the scenario's configured time at 0:00, however long the cluster takes to start. In the second case,
+// a Pending pod delays the start by five minutes.
 func TestClocksShowTheTimeOfTheScenario(t *testing.T) {
 	for _, pulls := range []string{"1s", "fail"} {
 		s := parsePlayed(t, "dated", fmt.Sprintf(`ksim: 1

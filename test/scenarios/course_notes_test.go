@@ -13,11 +13,11 @@ import (
 	"ksim/sim/shell"
 )
 
-// These tests type the commands of widely copied course notes, mistakes included. docs/course-notes.md discusses them.
-// Each command either works, or fails as the real program does and gets one line of advice, which is then followed.
-// The one exception is a package version without its revision: that works, and gets advice all the same.
+// These tests run the commands from widely copied course notes, including their mistakes; see docs/course-notes.md.
+// Each command either works, or fails as the real program does and prints one line of advice, which the test then
+// follows. The only exception is a package version without a revision, which works but still prints advice.
 
-// The longer commands of the notes, with the placeholders filled in.
+// The longer commands from the course notes, with their placeholders filled in.
 const (
 	notesSave            = "ETCDCTL_API=3 etcdctl snapshot save snapshot.db"
 	notesSaveWithKubeadm = "ETCDCTL_API=3 etcdctl --endpoints=https://[127.0.0.1]:2379 " +
@@ -28,7 +28,7 @@ const (
 	notesEndpoints       = "ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 member list" + notesEtcCertificates
 	notesMembers         = "--initial-cluster master1:https://10.0.0.11:2380,master2=https://10.0.0.11:2380"
 
-	// The comments after the backslashes make three commands of these lines.
+	// The comments after the backslashes break the line continuation, so these lines run as three commands.
 	notesRestoreLine1 = "ETCDCTL_API=3 etcd snapshot restore snapshot.db \\\n" +
 		`--data-dir /var/lib/etcd-from-backup \ # path to the new data directory`
 	notesRestoreLine2 = notesMembers + ` \ # addresses of the masters`
@@ -43,15 +43,15 @@ const (
 		"snapshot restore /tmp/snapshot-pre-boot.db"
 )
 
-// hangs stands for the exit status of a command that only Ctrl-C ends.
+// exitInterrupted is the exit status of a command that hangs until Ctrl-C.
 const hangs = 130
 
-// withoutAdvice removes the suggested commands that ksim adds to a real program's standard error.
+// withoutAdvice removes the suggested commands that ksim appends to a real program's stderr.
 func withoutAdvice(stderr string) string {
 	return regexp.MustCompile(`(?m)^ksim: .*; type: .*\n`).ReplaceAllString(stderr, "")
 }
 
-// student types commands on the machines of a cluster.
+// student is a test helper that types commands on the machines of a cluster.
 type student struct {
 	t       *testing.T
 	run     *runner.Run
@@ -69,10 +69,11 @@ func newStudent(t *testing.T, cluster string) *student {
 	return s
 }
 
-// on continues in a new shell on a machine.
+// loginTo switches to a new shell on a machine.
 func (s *student) on(machine string) { s.session = shell.NewSession(s.run.Cluster, machine) }
 
-// enter runs a command, and presses Ctrl-C after five minutes. It returns both streams and the lines of advice.
+// enter runs a command, pressing Ctrl-C after five minutes. It returns the exit status, the combined output and ksim's
+// advice lines.
 func (s *student) enter(command string) (exit int, output string, advice []string) {
 	s.t.Helper()
 	kernel := s.run.Kernel
@@ -93,7 +94,7 @@ func (s *student) enter(command string) (exit int, output string, advice []strin
 	return result.Exit, result.Stdout + result.Stderr, advice
 }
 
-// works requires that a command succeeds without advice, and returns its output.
+// mustSucceed requires that a command succeeds without advice, and returns its output.
 func (s *student) works(command string) string {
 	s.t.Helper()
 	exit, output, advice := s.enter(command)
@@ -102,7 +103,8 @@ func (s *student) works(command string) string {
 	return output
 }
 
-// advised requires an exit status, a text of the real program and one line of advice. It returns the advised command.
+// mustGetAdvice requires the given exit status and output text, and exactly one line of advice. It returns the advised
+// command.
 func (s *student) advised(command string, wantExit int, wantText string) string {
 	s.t.Helper()
 	exit, output, advice := s.enter(command)
@@ -113,7 +115,7 @@ func (s *student) advised(command string, wantExit int, wantText string) string 
 	return instead
 }
 
-// follows is like advised, and then requires that the advised command works. It returns the output of that.
+// followAdvice is like mustGetAdvice, but also requires that the advised command succeeds, and returns its output.
 func (s *student) follows(command string, wantExit int, wantText string) string {
 	s.t.Helper()
 	instead := s.advised(command, wantExit, wantText)
@@ -270,7 +272,7 @@ func restoreAsInTheNotes(s *student, old, systemd bool) {
 	s.advised(notesRestoreLine2, 127, "bash: --initial-cluster: command not found")
 	s.advised(notesRestoreLine3, 127, "bash: --initial-cluster-token: command not found")
 
-	// With the right program and without the comments, the list of members is still wrong.
+	// Even with the right program and without the comments, the member list is still invalid.
 	members := " snapshot restore snapshot.db --data-dir /var/lib/etcd-members " + notesMembers
 	const noScheme = "URL scheme must be http, https, unix, or unixs: \n"
 	s.works(notesVariables)
@@ -282,7 +284,7 @@ func restoreAsInTheNotes(s *student, old, systemd bool) {
 		s.follows(notesSecondRestore, 1, "Error: unknown flag: --name")
 	}
 
-	// Each of the two restores is put to use on one kind of installation.
+	// Each installation type uses a different one of the two restored data directories.
 	if systemd {
 		s.works("sed -i 's#--data-dir=/var/lib/etcd#--data-dir=/var/lib/etcd-from-backup " +
 			"--initial-cluster-token=new-token#' /etc/systemd/system/etcd.service")
@@ -298,7 +300,7 @@ func restoreAsInTheNotes(s *student, old, systemd bool) {
 
 func TestEtcdAdviceFitsSimilarMistakes(t *testing.T) {
 	s := newStudent(t, "kubernetes: v1.13, topology: single, workers: 1")
-	s.follows(notesSave, 2, "connection refused") // on a machine without etcd
+	s.follows(notesSave, 2, "connection refused") // the admin machine does not run etcd
 	s.follows("systemctl status apiserver", 4, "could not be found")
 	s.on("cp-1")
 	restore := s.advised("etcd snapshot restore v2.db", 1, "you must first save or copy a snapshot to v2.db on cp-1")

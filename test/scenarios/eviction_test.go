@@ -12,15 +12,16 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// What becomes of a dead worker's pods in each release, from the power loss on: NotReady a grace period (40 s, from
-// v1.32 on 50 s) after the last heartbeat was seen; up to v1.12 deletion five minutes after that heartbeat, without a
-// taint; then deletion five minutes after the taint, which came with the next tick up to v1.33.
+// This test checks when a dead worker's pods are evicted in each release. The Node becomes NotReady one grace period
+// (40s, or 50s from v1.32) after its last heartbeat was seen. Up to v1.12, pods are deleted five minutes after that
+// heartbeat, without a NoExecute taint. Later releases delete them five minutes after the taint, which up to v1.33 is
+// added one tick after NotReady.
 func TestDeadWorkersPodsGoWhenTheirReleaseSays(t *testing.T) {
 	for _, c := range []struct {
 		minors  []int
 		grace   float64
-		late    float64 // the NoExecute taint, after NotReady; negative: none
-		tainted bool    // NoSchedule, at once
+		late    float64 // seconds from NotReady to the NoExecute taint; negative if there is none
+		tainted bool    // the NoSchedule taint is added immediately
 		event   string
 	}{
 		{[]int{11}, 40, -1, false, "NodeControllerEviction"},

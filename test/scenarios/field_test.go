@@ -16,13 +16,14 @@ import (
 
 var fieldSeeds = flag.Uint64("seeds", 1, "how many seeds TestFieldInputs and TestPublicReports play")
 
-// Each file of testdata/field is the smallest input on which ksim was once wrong, with the right value among its
-// expectations and outputs. It must hold with any seed, and for each further set of parameters that a comment
-// `# also: name=value name=value` names.
+// Each file in testdata/field is a minimal input on which ksim was once wrong, with the correct result in its
+// expectations and outputs. It must pass with any seed, and with each extra parameter set listed in a `# also:
+// name=value name=value` comment.
 func TestFieldInputs(t *testing.T) { playFolder(t, "testdata/field", 6) }
 
-// Each file of testdata/reports replays a public report of docs/trials/reports.md, and expects what was reported. A
-// file with a comment `# differs: why` must fail, so that the page is corrected when ksim catches up.
+// Each file in testdata/reports reproduces a public incident report from docs/trials/reports.md and expects the
+// reported behavior. A file with a `# differs: why` comment must fail, so that the page is updated once ksim matches
+// the report.
 func TestPublicReports(t *testing.T) { playFolder(t, "testdata/reports", 10) }
 
 const differsComment = "\n# differs: "
@@ -40,7 +41,8 @@ func TestThePageOfReportsSaysWhichDiffer(t *testing.T) {
 	}
 }
 
-// playFolder plays the scenarios of a folder: one in so many, unless the tests play everything.
+// runScenariosIn runs the scenarios in a directory. Unless KSIM_TESTS=all is set, it runs only about one in oneOf of
+// them.
 func playFolder(t *testing.T, folder string, oneOf uint32) {
 	files, err := filepath.Glob(folder + "/*.yaml")
 	require.NoError(t, err)

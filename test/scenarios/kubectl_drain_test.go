@@ -12,8 +12,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// typed returns what each command says, first what goes to standard output, typed one after the other into a cluster of
-// that release with a DaemonSet and bare pods on worker-1. The random ends of names are X.
+// runCommands runs commands in sequence on a cluster of the given release, which has a DaemonSet and a bare pod on
+// worker-1. It returns each command's stdout followed by its stderr, with random name suffixes replaced by X.
 func typed(t *testing.T, release string, commands ...string) []string {
 	t.Helper()
 	text := strings.Builder{}

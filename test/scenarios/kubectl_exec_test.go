@@ -8,7 +8,7 @@ import (
 
 func TestExecNeedsItsDashesSinceTheyAreTheOnlyWay(t *testing.T) {
 	const old = "kubectl exec [POD] [COMMAND] is DEPRECATED and will be removed in a future version. Use "
-	for release, says := range map[string][2]string{ // any order: a cluster each
+	for release, says := range map[string][2]string{ // any order: each release gets its own cluster
 		"v1.17": {"hi\n", "hi\n"},
 		"v1.18": {"hi\n" + old + "kubectl kubectl exec [POD] -- [COMMAND] instead.\n", "hi\n"},
 		"v1.30": {"hi\n" + old + "kubectl exec [POD] -- [COMMAND] instead.\n", "hi\n"},

@@ -73,7 +73,7 @@ files:
 steps:
 `
 
-// What kubectl prints is what the real one printed, recorded with v1.36.0: names, ages and addresses aside.
+// The expected outputs were recorded from the real kubectl v1.36.0. Names, ages and addresses are ignored.
 func TestKubectlSaysWhatKubectlSays(t *testing.T) {
 	tests := []struct{ run, says string }{
 		{

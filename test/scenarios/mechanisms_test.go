@@ -23,16 +23,16 @@ import (
 
 var every = flag.Bool("every", false, "play all built-in scenarios without each mechanism, and list those that notice")
 
-// missing is a mechanism that a test can switch off, and the test that notices.
+// brokenMechanism names a mechanism that can be disabled, and the test that must fail without it.
 type missing struct {
-	// mechanism is the name that its code passes to sim.Kernel.Broken. Controllers, admission plugins and the scheduler's
-	// plugins pass their own names.
+	// mechanism is the name that the mechanism's code passes to sim.Kernel.Broken. Controllers, admission plugins and
+	// scheduler plugins use their own names.
 	mechanism string
-	early     bool // the cluster is built without it; otherwise it is lost when the scenario begins
-	// test is a built-in scenario, a file of testdata/field, or a package and one of its tests. Such a test has to pass
-	// thorough.Without to its kernel.
+	early     bool // disable the mechanism before the cluster is built, rather than when the scenario starts
+	// test is a built-in scenario, a file in testdata/field, or a package followed by one of its tests. A Go test must
+	// pass thorough.Without to its kernel.
 	test string
-	says string // a part of the failure, which shows that the test fails for this reason
+	says string // a substring of the failure message, which shows that the test fails for the right reason
 }
 
 const (
@@ -122,7 +122,8 @@ var missed = []missing{
 	{"VolumeBinding", always, "volumes-that-some-nodes-reach", "available persistent volumes"},
 }
 
-// Each mechanism is switched off in turn, and its test must fail. So the test really is about that behaviour.
+// Each mechanism is disabled in turn, and its test must then fail. This proves that the test really covers that
+// behavior.
 func TestBrokenMechanismsAreNoticed(t *testing.T) {
 	for _, m := range missed {
 		t.Run(m.mechanism, func(t *testing.T) {
@@ -143,7 +144,7 @@ func TestBrokenMechanismsAreNoticed(t *testing.T) {
 	}
 }
 
-// A switch in the source that is not in the list would never be tried.
+// A Kernel.Broken switch that is missing from brokenMechanisms would never be tested.
 func TestEverySwitchIsInTheList(t *testing.T) {
 	asks, found := regexp.MustCompile(`\.Broken\("([^"]+)"\)`), 0
 	require.NoError(t, filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
@@ -174,7 +175,7 @@ func (m *missing) noticedBy(t *testing.T) []string {
 	return names
 }
 
-// goTest runs a test of another package without the mechanism, and returns its output if it has failed.
+// goTest runs another package's test with the mechanism disabled, and returns its output if it fails.
 func (m *missing) goTest(t *testing.T, pkg, name string) string {
 	t.Helper()
 	thorough.Skip(t)
@@ -188,13 +189,13 @@ func (m *missing) goTest(t *testing.T, pkg, name string) string {
 	return strings.Join(strings.Fields(string(output)), " ")
 }
 
-// play plays a scenario without the mechanism and returns the expectations that failed.
+// runScenario runs a scenario with the mechanism disabled, and returns the failed expectations.
 func (m *missing) play(t *testing.T, name string) []string {
 	t.Helper()
 	var seed *uint64
 	from, err := scenario.Builtin(name)
 	if err != nil {
-		seed = new(uint64) // as in TestFieldInputs
+		seed = new(uint64) // use seed 0, as TestFieldInputs does
 		from = scenario.Source{Name: "testdata/field/" + name + ".yaml"}
 		from.Data, err = os.ReadFile(from.Name)
 	}

@@ -15,8 +15,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// A dead API server holds a copy of the whole cluster. If its timers or its closed connections kept it, a session would
-// grow with each fault.
+// A terminated API server holds a copy of the whole cluster. If its timers or closed connections kept it reachable, a
+// session's memory would grow with every fault.
 func TestComponentsThatHaveEndedLeaveTheMemory(t *testing.T) {
 	thorough.Skip(t)
 	faults := []string{"crash cp-%d; sleep 30; fault start cp-%[1]d", "kill kube-apiserver@cp-%d", "kill etcd@cp-%d",
@@ -47,13 +47,13 @@ duration: 5h
 		play("fault "+fmt.Sprintf(faults[i%len(faults)], 1+i%3), 2*time.Minute)
 	}
 	var ended []*hardware.Process
-	for p := range views { // any order: a set
+	for p := range views { // any order: the result is used as a set
 		if !p.Alive() {
 			ended = append(ended, p)
 		}
 	}
 	require.Greater(t, len(ended), 50)
-	play("true", 61*time.Minute) // a write without an answer is remembered for an hour, until an API server starts
+	play("true", 61*time.Minute) // an unanswered write is remembered for an hour, and dropped when an API server next starts
 	play("fault kill kube-apiserver@cp-1", 2*time.Minute)
 	runtime.GC()
 	var kept []string
@@ -62,7 +62,8 @@ duration: 5h
 			kept = append(kept, p.Name+"@"+p.Machine().Name)
 		}
 	}
-	// A container keeps the kubelet that has started it, and observers keep an etcd member. Neither adds up over time.
+	// A container references the kubelet that started it, and observers reference an etcd member. Neither accumulates
+	// over time.
 	require.LessOrEqual(t, len(kept), len(r.Cluster.World().Machines()), "%s, of %d", kept, len(ended))
 	require.NotContains(t, fmt.Sprint(kept), "kube-")
 }

@@ -17,7 +17,7 @@ import (
 	"ksim/internal/thorough"
 )
 
-// These tests make hundreds of small clusters: collecting their memory less often takes a fifth less time.
+// These tests create hundreds of small clusters, and collecting garbage less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
 const playedDir = "testdata/played"
@@ -40,14 +40,14 @@ func failures(r *runner.Result) []string {
 	return failed
 }
 
-// Scenario files written from the description of the format alone, by somebody who knows Kubernetes and not this
-// program, go as they expect on a whole cluster. Each file holds what it expects.
+// These scenario files were written from the format documentation alone, by someone who knows Kubernetes but not ksim.
+// Each one must pass its own expectations on a full cluster.
 func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
 	files, err := filepath.Glob(playedDir + "/*.yaml")
 	require.NoError(t, err)
 	for _, file := range files {
 		name := filepath.Base(file)
-		if name == "dep.yaml" { // a manifest that several of them share
+		if name == "dep.yaml" { // not a scenario, but a manifest that several scenarios share
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
 	}
 }
 
-// In no release does anything restart, lose its lock or move while nothing happens.
+// In an idle cluster of any release, nothing restarts, loses its leader Lease or moves.
 func TestEveryReleaseIsSteady(t *testing.T) {
 	for minor := 11; minor <= 38; minor++ {
 		s := parsePlayed(t, "steady.yaml", fmt.Sprintf(`ksim: 1
@@ -93,7 +93,8 @@ expect:
 	}
 }
 
-// A scenario's times meet the periods of the cluster's loops in any phase: the seed decides, not the start-up.
+// The phase of the cluster's control loops relative to a scenario's steps must depend on the seed, and not be fixed by
+// the startup sequence.
 func TestDetectionOfADeathSpreadsOverTheMonitorsPeriod(t *testing.T) {
 	s := parsePlayed(t, "death.yaml", `ksim: 1
 name: death
@@ -113,7 +114,7 @@ expect: [{name: noticed, eventually: 'nodes["worker-1"].ready == "Unknown"', bet
 	require.Len(t, phases, 5, "each second of the monitor's period of 5 s")
 }
 
-// Requests that were under way when their machine died are nobody's; what is asked after its boot counts on.
+// Requests that were in flight when their machine crashed are discarded, and traffic is counted again after it boots.
 func TestTrafficGoesOnAfterItsMachineWasRebooted(t *testing.T) {
 	s := parsePlayed(t, "rebooted.yaml", `ksim: 1
 name: rebooted

@@ -17,12 +17,12 @@ import (
 
 var cutAll = flag.Bool("cut", false, "cut the power after every built-in scenario, not only after some")
 
-// young is how old a file may be that a power cut takes away: it expires after 30 s, is looked for every 5 s, and the
-// journal takes 5 s.
+// maxUnsyncedAge is the age up to which a file can be lost in a power cut: dirty pages expire after 30s, writeback runs
+// every 5s, and the journal commit takes another 5s.
 const young = 40 * time.Second
 
-// settledFiles returns what the files of a machine hold that have been as they are for a while; what programs go on
-// writing, and what lies in memory, is left out.
+// settledFiles returns the contents of a machine's files that have not been modified after until. It skips logs, etcd's
+// data and in-memory files.
 func settledFiles(m *hardware.Machine, until sim.Time) map[string]string {
 	files := map[string]string{}
 	for _, path := range m.Disk().List("/") {
@@ -38,12 +38,12 @@ func settledFiles(m *hardware.Machine, until sim.Time) map[string]string {
 	return files
 }
 
-// procedures are scenarios in which an administrator changes files of machines: an upgrade, renewed certificates, a
-// node that joins, a member that is replaced, a restored backup.
+// adminProcedures lists the scenarios in which an administrator changes files on machines: an upgrade, certificate
+// renewal, a node join, an etcd member replacement and a backup restore.
 var procedures = []string{"only-master", "expired-certificates", "second-master", "replace-member", "restore-etcd"}
 
-// What an administrator has done a minute ago is still there when all machines lose power at once: certificates,
-// manifests, configuration, packages. And the control plane comes back.
+// An administrator's changes from a minute ago (certificates, manifests, configuration and packages) survive a power
+// cut on all machines, and the control plane recovers.
 func TestNothingThatWasDoneAMinuteAgoIsLostInAPowerCut(t *testing.T) {
 	thorough.Skip(t)
 	names := procedures
@@ -66,7 +66,7 @@ func TestNothingThatWasDoneAMinuteAgoIsLostInAPowerCut(t *testing.T) {
 			ready := readyServers(r)
 			cutEverything(t, r)
 			require.NoError(t, r.Kernel.RunUntil(r.Kernel.Now().Add(15*time.Minute)))
-			if name != "learner" { // there one of two members was started, and not enabled
+			if name != "learner" { // in that scenario, one of two etcd members was started but not enabled
 				require.GreaterOrEqual(t, readyServers(r), ready, "API servers")
 			}
 		})
@@ -82,7 +82,7 @@ func readyServers(r *runner.Run) (n int) {
 	return n
 }
 
-// cutEverything takes the power of all machines away, for a moment, and looks what is left.
+// powerCycleAll briefly cuts the power of every machine, and checks that its settled files survive.
 func cutEverything(t *testing.T, r *runner.Run) {
 	t.Helper()
 	until := r.Kernel.Now().Add(-young)

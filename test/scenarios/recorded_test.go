@@ -22,25 +22,27 @@ import (
 	"ksim/sim/shell"
 )
 
-// Sessions that were recorded with the real programs, typed into a simulated cluster. To see what differs:
+// recordedShown selects the commands for which to print the differences between the recorded real output and the
+// simulated output:
 //
 //	go test ./test/scenarios -v -run RecordedCommands/kubectl -recorded 100-136
 var recordedShown = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
 
-// recording is a session: index.tsv has the commands in their order, some with the time of day, a file beside it what
-// one of them printed; some were not kept. files/ lay in the home directory.
+// recording is a shell session recorded with the real programs. index.tsv lists the commands in order, some with a time
+// of day, and a file next to it holds each command's output if that was kept. files/ holds the contents of the home
+// directory.
 type recording struct {
-	about   string // what was recorded, for people
-	dir     string // or one file that holds all of it
-	files   string // that lie in the home directory; "": files/ below dir
+	about   string // a human-readable description of the recording
+	dir     string // the recording's directory, or a single file that holds all of it
+	files   string // the directory with the home directory's files; "" means files/ in dir
 	cluster string
 	seed    uint64
-	setup   string                // makes the cluster what the recorded one was
-	pauses  map[int]time.Duration // before commands that came later
-	between map[int]string        // what must have been done before a command, and is not among them
-	apart   *regexp.Regexp        // commands whose outputs cannot be equal on a whole cluster
-	parts   []recordedPart        // each command belongs to the first that it matches
-	reached map[string]int        // equal outputs by part, a ratchet
+	setup   string                // a script that makes the simulated cluster match the recorded one
+	pauses  map[int]time.Duration // extra delays before commands, by command number
+	between map[int]string        // unrecorded commands that must run first, by command number
+	apart   *regexp.Regexp        // matches commands whose output cannot be the same on a full cluster
+	parts   []recordedPart        // command groups; each command belongs to the first one that matches
+	reached map[string]int        // the minimum number of matching outputs per group; may only increase
 }
 
 type recordedPart struct {
@@ -48,24 +50,25 @@ type recordedPart struct {
 	commands *regexp.Regexp
 }
 
-// recorded is one command of a recording.
+// recordedCommand is one command of a recording, with its output.
 type recorded struct {
 	number        int
-	at            time.Duration // since midnight; 0: not written down
+	at            time.Duration // the time since midnight; 0 if it was not recorded
 	file, command string
-	said          string // normalised, with the exit status; "" if it was not kept
+	said          string // the normalized output and exit status; "" if the output was not kept
 }
 
 func kubectlRecording() recording {
 	return recording{
 		about: "kubectl v1.36 with a whole cluster",
 		dir:   "testdata/recorded/kubectl",
-		seed:  81, // the bare pods come to the nodes that they were on
+		seed:  81, // with this seed, the bare pods land on the same nodes as in the recording
 		cluster: "{topology: single, zones: [a, b, c], workers: [{name: worker-1, memory: 8Gi}, " +
 			"{name: worker-2, memory: 8Gi}, {name: worker-3, memory: 8Gi}, {name: worker-4, memory: 8Gi}]}",
-		// The recorded kubelets were small programs that told of no events of their own.
+		// The recording used stub kubelets that emitted no Events of their own.
 		setup: "kubectl delete events --all",
-		// Where a recorded kubelet had ended a pod at once, this one is given the time that a real one takes.
+		// The recorded stub kubelets terminated pods immediately. These pauses allow for the time that a real kubelet
+		// takes.
 		pauses: map[int]time.Duration{
 			1: 4 * time.Minute, 10: time.Minute, 303: 2 * time.Second, 451: 15 * time.Second, 454: 4 * time.Second,
 			458: 4 * time.Second, 463: 30 * time.Second, 477: 10 * time.Second, 480: 30 * time.Second,
@@ -81,14 +84,14 @@ func kubectlRecording() recording {
 			440: "kubectl uncordon worker-3",
 			443: "kubectl uncordon worker-3; kubectl patch pdb web -p '{\"spec\":{\"minAvailable\":3}}'; sleep 1",
 			456: "kubectl apply -f manifests.yaml; sleep 8",
-			// There the pod of ev.json was not the first any more.
+			// In the recording, the pod named in ev.json was no longer the first one.
 			468: `kubectl delete deployment big; sleep 5; sed -i 's/"name":"[^"]*"/"name":"gone"/' ev.json`,
 			474: "kubectl delete pdb web2",
 			477: "sleep 10; kubectl delete events --all",
 			492: "kubectl apply -f manifests.yaml; sleep 20",
 		},
-		// The recorded control plane ran outside the cluster: nothing was in kube-system. And which
-		// pods a node has is the scheduler's choice among equals.
+		// The recorded control plane ran outside the cluster, so kube-system was empty. Pod placement among equal nodes is
+		// also arbitrary.
 		apart: regexp.MustCompile(`-n kube-system$|get pods -A$|describe node cp-1|field-selector spec.nodeName=worker-1$`),
 		parts: []recordedPart{
 			{"writing", regexp.MustCompile(`^(kubectl(-1\.32)? |.*; *kubectl )(apply|diff|create|delete|replace|patch|run|` +
@@ -99,13 +102,14 @@ func kubectlRecording() recording {
 	}
 }
 
-// deadNodeRecording is what kubectl shows while worker-4 is dead, when it is back, and when worker-3 is deleted.
+// deadNodeRecording returns the recording of kubectl while worker-4 is down, after it returns, and when worker-3 is
+// deleted.
 func deadNodeRecording() recording {
 	r := kubectlRecording()
 	r.about, r.dir = "kubectl v1.36 while a worker is dead", "testdata/recorded/kubectl-dead-node"
-	r.seed = 74 // the pods that have one choice or none are where they were
+	r.seed = 74 // with this seed, pods with at most one feasible node are placed as in the recording
 	r.setup = "kubectl apply -f manifests.yaml; sleep 45"
-	// A node is seen to be dead some seconds later than then, and a machine takes longer to boot.
+	// Compared with the recording, a dead node is detected a few seconds later and a machine takes longer to boot.
 	r.pauses = map[int]time.Duration{36: 10 * time.Second, 70: 40 * time.Second}
 	r.between = map[int]string{
 		5:  "fault crash worker-4",
@@ -117,13 +121,14 @@ func deadNodeRecording() recording {
 	return r
 }
 
-// offlineRecording is what kubectl v1.33 does without a server: what it makes of flags and files, and what it refuses.
+// offlineRecording returns the recording of kubectl v1.33 without a server, which covers how it parses and validates
+// flags and files.
 func offlineRecording() recording {
 	r := kubectlRecording()
 	r.about, r.dir = "kubectl v1.33 without a server", "testdata/recorded/kubectl-offline.txt"
 	r.files = "testdata/recorded/kubectl-offline"
 	r.cluster = "{topology: single, workers: 1}"
-	// The recorded kubeconfig had a token, and no certificates.
+	// The recorded kubeconfig had a token and no certificates.
 	r.setup = "sed -i '/-data: /d' ~/.kube/config; kubectl config set-credentials kubernetes-admin --token=abc"
 	r.pauses, r.between = nil, nil
 	r.apart = regexp.MustCompile("^$")
@@ -131,17 +136,18 @@ func offlineRecording() recording {
 	return r
 }
 
-// kubectlReached is how many of the recorded outputs are equal, by part. These numbers only rise.
+// kubectlMinMatches is the number of recorded outputs per group that must match. These numbers may only increase.
 var kubectlReached = map[string]int{
 	"reading": 147,
 	"writing": 161,
 }
 
-// onlyStored is what ksim says in real programs' place: that nothing acts on an object, that a command is not played.
+// simulationWarning matches the warnings that only ksim prints: that an object is only stored, or that a command is not
+// simulated.
 var onlyStored = regexp.MustCompile(`(?m)^Warning: ksim (only stores|does not run) .*\n`)
 
-// What was recorded with real programs is what the simulated ones print, on both outputs, and how they exit: names,
-// ages, addresses, IDs and sizes aside.
+// The simulated programs must produce the same stdout, stderr and exit status as the recorded real ones, apart from
+// names, ages, addresses, IDs and sizes.
 func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
 	for _, r := range []recording{kubectlRecording(), deadNodeRecording(), offlineRecording()} {
 		t.Run(filepath.Base(r.dir), func(t *testing.T) {
@@ -215,7 +221,7 @@ func (r recording) read(t *testing.T) []recorded {
 	return all
 }
 
-// readSession reads a recording that is one file: "$ ", a command, and what it printed, again and again.
+// readSession parses a single-file recording, in which each command starts with "$ " and is followed by its output.
 func readSession(t *testing.T, file string) []recorded {
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
@@ -229,14 +235,14 @@ func readSession(t *testing.T, file string) []recorded {
 	return all
 }
 
-// printed takes both outputs and the exit status from a recording.
+// setOutput parses the recorded stdout, stderr and exit status, and stores them in normalized form.
 func (c *recorded) printed(text string) {
 	output, exit, _ := strings.Cut(text, "--- exit ")
 	stdout, stderr, _ := strings.Cut(output, "--- stderr\n")
 	c.said = normalise(c.command, stdout, stderr, strings.TrimSpace(exit))
 }
 
-// play types the commands into a cluster and returns what each printed, normalised.
+// replay runs the recorded commands on a simulated cluster, and returns the normalized output of each.
 func (r recording) play(t *testing.T) []string {
 	text := "ksim: 1\nname: recorded\nduration: 1h\ncluster: " + r.cluster +
 		fmt.Sprintf("\nseed: %d", max(r.seed, 1))
@@ -266,7 +272,7 @@ func (r recording) play(t *testing.T) []string {
 		}
 		command := strings.ReplaceAll(c.command, "127.0.0.1:27143", "cp-1:6443")
 		pause := cmp.Or(r.pauses[c.number], 200*time.Millisecond)
-		if c.at > 0 { // at its time, later by all pauses until then
+		if c.at > 0 { // run the command at its recorded time, shifted by all pauses so far
 			start = start.Add(r.pauses[c.number])
 			pause = max(start.Add(c.at-commands[0].at).Sub(run.Kernel.Now()), 0)
 		}
@@ -277,14 +283,14 @@ func (r recording) play(t *testing.T) []string {
 	return said
 }
 
-// typist enters commands one after another.
+// commandRunner runs commands in a shell, one after another.
 type typist struct {
 	run     *runner.Run
 	session *shell.Session
 }
 
-// enter waits, runs a command and returns what came of it. One that has not ended after a minute is left alone, and a
-// new shell opened.
+// enter waits for pause, runs a command and returns its result. A command that is still running after a minute is
+// abandoned, and a new shell is opened.
 func (y *typist) enter(command string, pause time.Duration) (shell.Result, error) {
 	kernel := y.run.Kernel
 	if err := kernel.RunUntil(kernel.Now().Add(pause)); err != nil {
@@ -306,7 +312,7 @@ func (y *typist) enter(command string, pause time.Duration) (shell.Result, error
 	return *result, nil
 }
 
-// differing are parts of outputs that are other in every cluster, in the order in which they are replaced.
+// normalizations replace the parts of an output that differ between clusters. They are applied in order.
 var differing = []struct {
 	what *regexp.Regexp
 	by   string
@@ -322,7 +328,8 @@ var differing = []struct {
 	{regexp.MustCompile(`\.[0-9a-f]{16}\b`), ".ID"},
 	{regexp.MustCompile(`([EW])\d{4} [\d:.]+ +\d+ `), "${1}TIME PID "},
 	{regexp.MustCompile(`\n\\ no newline at end`), ""},
-	// The recorded kubelets left this condition where the scheduler had put it: first. The real one writes it last.
+	// The recorded stub kubelets left the PodScheduled condition first, where the scheduler put it. The real kubelet
+	// writes it last.
 	{regexp.MustCompile(`(?m)^  PodScheduled  +True \n| *- lastProbeTime: null\n.*\n( *observedGeneration: \d+\n)?` +
 		` *status: "True"\n *type: PodScheduled\n`), ""},
 	{regexp.MustCompile(`(?m)^ *\{\n *"lastProbeTime": null,\n.*\n( *"observedGeneration": \d+,\n)?` +
@@ -340,14 +347,15 @@ var differing = []struct {
 	{regexp.MustCompile(`[ \t]+\n`), "\n"},
 	{regexp.MustCompile(`(\S) {2,}`), "$1  "},
 	{regexp.MustCompile(`-{4,}`), "----"},
-	// The recorded cluster had its control plane outside, and nothing in this namespace.
+	// The recorded cluster had an external control plane and nothing in kube-system.
 	{regexp.MustCompile(`(?m)^ *kube-system .*\n`), ""},
-	// What the pods of a node ask for is the scheduler's choice, too.
+	// A node's resource requests also depend on the scheduler's arbitrary choices.
 	{regexp.MustCompile(`(?m)^  (default|shop)  .*%\).*AGE\n|^  (cpu|memory)  .*%\)\n`), ""},
 	{regexp.MustCompile(`\(\d+ in total\)`), "(N in total)"},
 }
 
-// sorted brings the parts of a text into order; of its words, those of each line.
+// sortParts sorts the parts of a text that separator delimits. If separator is a space, it sorts the words within each
+// line.
 func sorted(text, separator string) string {
 	if separator == " " {
 		lines := strings.Split(text, "\n")
@@ -365,7 +373,7 @@ func sorted(text, separator string) string {
 
 var generated = regexp.MustCompile(`^(\S+  )?\S+-X `)
 
-// siblingsSorted brings rows of one workload's pods into order: their names, and so their places, are drawn.
+// sortSiblingPods sorts the table rows of each workload's pods, whose names, and therefore order, are random.
 func siblingsSorted(table string) string {
 	lines := strings.SplitAfter(table, "\n")
 	for from := 0; from < len(lines); {
@@ -379,7 +387,7 @@ func siblingsSorted(table string) string {
 	return strings.Join(lines, "")
 }
 
-// normalise makes what a command printed comparable with what it printed on another cluster.
+// normalize makes a command's output comparable with its output on another cluster.
 func normalise(command, stdout, stderr, exit string) string {
 	if stdout != "" && !strings.HasSuffix(stdout, "\n") {
 		stdout += "\n"
@@ -394,10 +402,10 @@ func normalise(command, stdout, stderr, exit string) string {
 	for _, d := range differing {
 		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
 	}
-	if strings.Contains(command, "events") { // those of the same second come in any order
+	if strings.Contains(command, "events") { // Events within the same second can appear in any order
 		stdout = sorted(stdout, "\n")
 	}
-	if strings.Contains(command, "kubectl drain") { // as do its goroutines, and what it keeps in maps
+	if strings.Contains(command, "kubectl drain") { // drain's output order depends on goroutines and map iteration
 		stdout, stderr = sorted(stdout, "\n"), sorted(sorted(stderr, " "), "\n")
 	}
 	if strings.Contains(command, " get ") && !strings.Contains(command, "--sort-by") {

@@ -16,7 +16,7 @@ import (
 	"ksim/sim/api"
 )
 
-// realCluster is what kubectl printed of a cluster with 27 nodes and 223 pods.
+// realCluster returns a kubectl dump of a real cluster with 27 nodes and 223 pods.
 func realCluster(t *testing.T) []byte {
 	t.Helper()
 	file, err := os.Open("../../internal/scenario/dump/testdata/cluster.yaml.gz")
@@ -35,8 +35,8 @@ func oneByOne(n int, do func(int)) {
 	}
 }
 
-// TestPodsStandWhereTheyStood: a copy of a real cluster has its pods, under their names, on their nodes, with no
-// restart; its nodes have the same room.
+// TestImportedPodsKeepNamesAndNodes checks that a copy of a real cluster has the same pods on the same nodes without
+// restarts, and that its nodes have the same allocatable resources.
 func TestPodsStandWhereTheyStood(t *testing.T) {
 	data := realCluster(t)
 	s, err := scenario.FromObjects([]scenario.Source{{Name: "cluster.yaml", Data: data}}, oneByOne)
@@ -50,7 +50,7 @@ func TestPodsStandWhereTheyStood(t *testing.T) {
 	var was struct{ Items []corev1.Pod }
 	require.NoError(t, yaml.Unmarshal(data, &was))
 	stood := map[string]string{}
-	for _, pod := range was.Items { // nodes and others, too: they have no node
+	for _, pod := range was.Items { // the list also contains Nodes and other kinds
 		if pod.Kind == "Pod" {
 			stood[pod.Namespace+"/"+pod.Name] = pod.Spec.NodeName
 		}

@@ -9,7 +9,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// playText plays a scenario that a test has made and requires that all it expects holds.
+// requireScenarioPasses runs a scenario given as text, and requires that all its expectations hold.
 func playText(t *testing.T, text string) {
 	t.Helper()
 	s := parsePlayed(t, "test.yaml", text)
@@ -18,8 +18,9 @@ func playText(t *testing.T, text string) {
 	require.Empty(t, failures(result), s.Spec.Kubernetes)
 }
 
-// A pod that spread constraints refuse, and that a pod put elsewhere by hand would help: it is woken from v1.31 on;
-// before, the flush finds it, after 5 min and up to v1.23 after one. Up to v1.17 the constraints are dropped.
+// A pod is unschedulable because of spread constraints, until another pod is placed by hand. From v1.31 on, it is
+// requeued immediately. Earlier releases retry it at the periodic flush, after five minutes, or one minute up to v1.23.
+// Up to v1.17, the constraints are dropped.
 func TestFlushOfPendingPodsThroughTheReleases(t *testing.T) {
 	for _, tc := range []struct {
 		minor            int
@@ -67,7 +68,7 @@ expect:
 	}
 }
 
-// Whatever a release has for it, nothing new goes to a node that is lost, and replicas spread over what is left.
+// In every release, no new pod is scheduled to a lost node, and replicas are spread over the remaining nodes.
 func TestNothingGoesToALostNodeInAnyRelease(t *testing.T) {
 	for _, minor := range []int{11, 12, 16, 17, 19, 20, 23, 28, 36} {
 		playText(t, fmt.Sprintf(`ksim: 1
@@ -86,7 +87,8 @@ expect:
 	}
 }
 
-// A pod may be tried again and again while its victim ends: nobody else gets the place, and no second victim is chosen.
+// While a preemption victim terminates, the preemptor may be retried many times. No other pod takes its place, and no
+// second victim is chosen.
 func TestPreemptionThroughTheReleases(t *testing.T) {
 	for _, minor := range []int{11, 13, 14, 18, 19, 21, 24, 26, 28, 31, 32, 33, 35, 37} {
 		apiVersion := "v1"

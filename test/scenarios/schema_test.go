@@ -16,8 +16,7 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// The schema is made from the types that the parser fills, so every key has its place in it, and every section is
-// strict.
+// The schema is generated from the parser's types, so it must contain every key and reject unknown ones.
 func TestSchemaKnowsEveryKeyOfTheFormat(t *testing.T) {
 	schema := scenario.Schema()
 	_, err := json.Marshal(schema)
@@ -34,7 +33,8 @@ func TestSchemaKnowsEveryKeyOfTheFormat(t *testing.T) {
 	require.Contains(t, grade["properties"], "points")
 }
 
-// An editor marks no file that ksim takes: neither those of the tests nor one where every typed value is a parameter.
+// The schema must accept every file that the parser accepts, so that editors show no false errors. That includes a file
+// in which every typed value is a parameter.
 func TestSchemaAcceptsWhatTheParserDoes(t *testing.T) {
 	texts := map[string]string{"parameters": `ksim: 1
 name: parameters
@@ -64,7 +64,7 @@ steps: [{run: "true", background: "${yes}", exit: "${n}"}]
 		}
 	}
 	schema := inJSON(t, scenario.Schema())
-	for name, text := range texts { // any order: each by itself
+	for name, text := range texts { // any order: each file is checked independently
 		parsePlayed(t, name, text)
 		var file any
 		require.NoError(t, yaml.Unmarshal([]byte(text), &file), name)
@@ -80,7 +80,8 @@ func inJSON(t *testing.T, value any) (plain any) {
 	return plain
 }
 
-// refused returns where a value is none of a schema, "" if it is one: JSON Schema, as far as the format's has it.
+// schemaViolation returns where a value violates a schema, or "" if it is valid. It implements only the JSON Schema
+// features that the scenario format uses.
 func refused(schema, value any, at string) string {
 	s, _ := schema.(map[string]any)
 	if forms, ok := s["anyOf"].([]any); ok {
@@ -117,7 +118,7 @@ func refused(schema, value any, at string) string {
 		}
 	case map[string]any:
 		properties, _ := s["properties"].(map[string]any)
-		for key, item := range value { // any order: one is enough
+		for key, item := range value { // any order: any violation fails the test
 			inner, known := properties[key]
 			if !known && s["additionalProperties"] == false {
 				return at + "." + key + ": unknown"

@@ -23,7 +23,7 @@ func changesOf(set string) []scenario.Param {
 	return changes
 }
 
-// parseChanged parses a scenario with that section cluster. set has NAME=VALUE pairs between spaces.
+// parseWithSettings parses a scenario with the given cluster section. set holds space-separated NAME=VALUE pairs.
 func parseChanged(cluster, set string) (*scenario.Scenario, error) {
 	file := scenario.Source{Name: "x.yaml", Data: []byte("{ksim: 1, name: x, cluster: " + cluster + "}")}
 	return scenario.Parse(file, changesOf(set)...)

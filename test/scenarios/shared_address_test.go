@@ -10,8 +10,9 @@ import (
 	"ksim/internal/thorough"
 )
 
-// How long users cannot reach the API after a fault on the machine that has the shared address. Each window follows
-// from the settings, plus up to a second for the probe. etcd has machines of its own, so that it elects no leader.
+// This test measures how long the API is unreachable after a fault on the machine that holds the virtual IP. Each
+// expected window follows from the settings, plus up to one second for the probe. etcd runs on separate machines, so
+// that no etcd election interferes.
 func TestSharedAddressMovesInTheTimeThatItsSettingsGive(t *testing.T) {
 	const (
 		short   = "{kind: kube-vip, lease: {duration: 5s, renewDeadline: 3s, retryPeriod: 1s}}"
@@ -21,18 +22,18 @@ func TestSharedAddressMovesInTheTimeThatItsSettingsGive(t *testing.T) {
 	)
 	for _, c := range []struct {
 		name, balancer, fault string
-		least, most           float64 // seconds
+		least, most           float64 // the expected range of the outage, in seconds
 	}{
-		// The last renewal was up to one retryPeriod ago. A standby looks every 1 to 2.2 of them: once to see that
+		// The last renewal was up to one retryPeriod ago. A standby polls every 1 to 2.2 retryPeriods: once to see that
 		// renewal, and once more after the Lease has expired.
 		{"kube-vip loses power", "{kind: kube-vip}", crash, 15 - 2, 15 + 2*4.4},
 		{"kube-vip loses its API server", "{kind: kube-vip}", stopAPI, 15 - 2, 15 + 2*4.4},
 		{"kube-vip with a short Lease", short, crash, 5 - 1, 5 + 2*2.2},
 		{"kube-vip releases the Lease", "{kind: kube-vip}",
 			"ssh $it mv /etc/kubernetes/manifests/kube-vip.yaml /root", 0, 4.4},
-		// The last advertisement was up to a second ago; a backup waits 3.6 s.
+		// The last VRRP advertisement was up to a second ago, and a backup waits 3.6s.
 		{"keepalived loses power", "{kind: keepalived, on: machines}", crash, 2.6, 3.6},
-		// The first of ten runs, 3 s apart, begins within 3 s; the last one takes 2 s.
+		// The check script must fail ten times, 3s apart. The first run starts within 3s, and the last one takes 2s.
 		{"haproxy hangs", "{kind: keepalived}", hang, 27 + 2 + 2.6, 30 + 2 + 3.6},
 		{"haproxy is stopped", "{kind: keepalived, on: machines}", "ssh $it systemctl stop haproxy", 27 + 2.6, 30 + 3.6},
 		{"a script without a weight", "{kind: keepalived, nopreempt: true, script: {fall: 2, weight: 0}}", hang,

@@ -30,7 +30,7 @@ func parseCluster(fields string, set ...scenario.Param) (*scenario.Scenario, err
 }
 
 func TestGuidanceNamesWhatIsExceeded(t *testing.T) {
-	for fields, want := range map[string][]string{ // any order: each by itself
+	for fields, want := range map[string][]string{ // any order: each test case is independent
 		"disk: {fsync: 1ms, p99: 9ms}":   nil,
 		"disk: {fsync: 1ms, p99: 10ms}":  {"fsync 10ms"},
 		"network: {betweenZones: 16ms}":  nil,
@@ -52,7 +52,7 @@ func TestGuidanceNamesWhatIsExceeded(t *testing.T) {
 
 func TestAP99BelongsToTheTimeBesideIt(t *testing.T) {
 	const ms = time.Millisecond
-	for fields, want := range map[string][2]time.Duration{ // any order: each by itself
+	for fields, want := range map[string][2]time.Duration{ // any order: each test case is independent
 		"network: {latency: {p50: 1ms, p99: 5ms}}":                    {5 * ms, 0},
 		"network: {betweenZones: 10ms, p99: 40ms}":                    {0, 40 * ms},
 		"network: {latency: 1ms, p99: 5ms}":                           {5 * ms, 5 * ms},
@@ -68,7 +68,7 @@ func TestAP99BelongsToTheTimeBesideIt(t *testing.T) {
 	assert.Equal(t, []time.Duration{10 * ms, 40 * ms},
 		[]time.Duration{s.Spec.Network.BetweenZones, s.Spec.Network.BetweenZonesP99})
 
-	for fields, says := range map[string]string{ // any order: each by itself
+	for fields, says := range map[string]string{ // any order: each test case is independent
 		"disk: {fsync: 5ms, p99: 2ms}":                            "want at least the median of fsync, 5ms",
 		"disk: {fsync: 0, p99: 2ms}":                              "needs a median above 0",
 		"disk: {fsync: {p99: 3ms}, p99: 2ms}":                     "keep one of the two",
@@ -82,7 +82,7 @@ func TestAP99BelongsToTheTimeBesideIt(t *testing.T) {
 }
 
 func TestADistanceThatDoesNotCountGetsAWarning(t *testing.T) {
-	for fields, want := range map[string]string{ // any order: each by itself
+	for fields, want := range map[string]string{ // any order: each test case is independent
 		"network: {betweenZones: 40ms}":                               "betweenZones: it has no effect",
 		"network: {betweenZones: {p99: 40ms}}":                        "betweenZones: it has no effect",
 		"zones: [a, b], network: {latency: 20ms}":                     "the zones stay 1ms apart",
@@ -99,8 +99,8 @@ func TestADistanceThatDoesNotCountGetsAWarning(t *testing.T) {
 	}
 }
 
-// A round trip takes as long as the election timeout. A leader refuses to publish itself while it hands its lead over,
-// and its attempts must not stop virtual time.
+// Here a round trip takes as long as the election timeout. An etcd leader cannot publish its attributes during a
+// leadership transfer, and its retries must not stall virtual time.
 func TestZonesTooFarApartEndWithGuidance(t *testing.T) {
 	s, err := parseCluster("workers: 1, network: {betweenZones: 500ms}")
 	require.NoError(t, err)

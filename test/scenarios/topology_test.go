@@ -12,7 +12,7 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// machinesOf writes a cluster's machines with their zones, without the administrator's.
+// machinesOf lists a cluster's machines with their zones, excluding the administrator's machine.
 func machinesOf(s *spec.Cluster) string {
 	var words []string
 	for _, m := range s.Machines() {
@@ -41,8 +41,8 @@ func TestNamedTopologiesHaveTheirMachines(t *testing.T) {
 	require.ErrorContains(t, err, `no topology "stacked-8" (did you mean "stacked-2", "stacked-3", `)
 }
 
-// A topology may be named in the file, where fields beside it win, or with --set, where it replaces the scenario's own
-// machines but not its workers. What is saved has all fields and is the same cluster.
+// A topology can be named in the file, where sibling fields override it, or with --set, where it replaces the
+// scenario's machines except for its workers. The saved scenario spells out all fields and describes the same cluster.
 func TestScenariosTakeTheirMachinesFromATopology(t *testing.T) {
 	for _, test := range []struct{ cluster, set, want string }{
 		{"{topology: stacked-3, zones: [x], workers: 1}", "", "cp-1/x cp-2/x cp-3/x worker-1/x lb-1/x"},

@@ -13,8 +13,9 @@ import (
 	"ksim/internal/thorough"
 )
 
-// What was recorded on real clusters happens here in the same order and within its spread, whatever the seed. Each file
-// of testdata/truth is one recorded timeline: its windows follow from the mechanisms, and name what was recorded.
+// Events recorded on real clusters must happen in the simulation in the same order and within the same time windows,
+// for any seed. Each file in testdata/truth is one recorded timeline; its windows are derived from the mechanisms and
+// cite the recorded values.
 func TestRecordedTimelinesHappenHereToo(t *testing.T) {
 	files, err := filepath.Glob("testdata/truth/*.yaml")
 	require.NoError(t, err)
@@ -44,7 +45,7 @@ func playRecorded(t *testing.T, file string, seeds uint64, set ...scenario.Param
 	}
 }
 
-// playSeed plays a scenario file.
+// runWithSeed runs a scenario file with the given seed and parameters.
 func playSeed(t *testing.T, file string, seed uint64, set ...scenario.Param) *runner.Result {
 	t.Helper()
 	text, err := os.ReadFile(file)

@@ -11,8 +11,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// session types commands into a sandbox from a time on, pressing Ctrl-C in those that last longer than an hour, and
-// returns the saved file and the digest.
+// runSession types commands into a sandbox starting at the given time, and interrupts any that run for more than an
+// hour. It returns the saved scenario, the run and its result.
 func session(t *testing.T, s *scenario.Scenario, at time.Duration, commands ...string) (saved string, r *runner.Run, result *runner.Result) {
 	t.Helper()
 	r, err := runner.NewRun(s.Sandbox(at), runner.Options{})
@@ -64,14 +64,14 @@ expect: [{name: never, never: "true"}]
 	require.NoError(t, err)
 	require.Empty(t, failures(got), text)
 	for i := range got.Steps {
-		got.Steps[i].Line = want.Steps[i].Line // typed commands were on no line of a file
+		got.Steps[i].Line = want.Steps[i].Line // typed commands have no source line
 	}
 	require.Equal(t, want.Steps, got.Steps)
 	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, text)
 }
 
-// A prompt that opens in the middle of a scenario finds what its steps have done, and nothing of those to come. What is
-// typed there replays after them.
+// A prompt that opens in the middle of a scenario sees the effects of earlier steps, but not of later ones. Commands
+// typed there replay after the earlier steps.
 func TestSessionBeginsInTheMiddleOfAScenario(t *testing.T) {
 	s := parsePlayed(t, "start.yaml", `ksim: 1
 name: start
@@ -92,7 +92,8 @@ steps:
 	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, text)
 }
 
-// A command that is typed while another still works goes to a second terminal in the same place, and both replay.
+// A command typed while another is still running gets a second terminal on the same machine and directory, and both
+// replay exactly.
 func TestTypingWhileAnotherCommandWorks(t *testing.T) {
 	s := parsePlayed(t, "start.yaml", `ksim: 1
 name: start
@@ -120,8 +121,8 @@ cluster: {workers: 1, controlPlanes: 1}
 	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, string(text))
 }
 
-// What a scenario still has to come is left behind by the first command that somebody types, or goes on beside it: at
-// its times, after the step before, and when its conditions hold. Both replay.
+// After the first typed command, a scenario's remaining steps are either dropped or continue alongside it, each with
+// its own time, delay or condition. Both variants replay exactly.
 func TestTheScenarioGoesOnBesideWhatIsTyped(t *testing.T) {
 	s := parsePlayed(t, "start.yaml", `ksim: 1
 name: start
@@ -169,7 +170,8 @@ steps:
 		"4:18.3 sleep 1000: ", "4:19.3 fault start worker-1: "}, play(true))
 }
 
-// What a step has waited for before somebody typed a command leaves no trace: the saved file does not have that step.
+// A step that was still waiting for its condition when a command was typed leaves no trace, so the saved file can omit
+// it.
 func TestAStepThatHasOnlyWaitedIsNotMissed(t *testing.T) {
 	s := parsePlayed(t, "start.yaml", `ksim: 1
 name: start

@@ -11,8 +11,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// A master and its workers are upgraded in each of the ways that there are, from an old release as from a new one. The
-// files themselves name one pair of releases; this is the other.
+// Every upgrade procedure for the control plane and workers must work from both an old and a recent release. Each
+// scenario file covers one pair of releases, and this test covers the other.
 func TestEveryUpgradeGoesBetweenOldAndNewReleases(t *testing.T) {
 	const oldNode = "kubeadm upgrade node config --kubelet-version 1.13.0"
 	for name, set := range map[string][]scenario.Param{
@@ -33,7 +33,8 @@ func TestEveryUpgradeGoesBetweenOldAndNewReleases(t *testing.T) {
 	}
 }
 
-// repository returns the commands that switch a machine to the packages of another minor release.
+// switchRepositoryCommand returns the commands that switch a machine to the package repository of another minor
+// release.
 func repository(minor string) string {
 	return "sed -i s/v1.../v" + minor + "/ /etc/apt/sources.list.d/kubernetes.list; apt-get update"
 }
@@ -48,7 +49,8 @@ func skews(r *runner.Result) []string {
 	return told
 }
 
-// Releases that do not go together run all the same; each component of a machine is told of once, with the rule.
+// Components with an unsupported version skew still run. Each component on a machine is reported once, with the rule
+// that it violates.
 func TestVersionSkewIsToldOnce(t *testing.T) {
 	const policy = " (kubernetes.io/releases/version-skew-policy, which nothing enforces)"
 	for name, test := range map[string]struct {
@@ -102,7 +104,7 @@ steps:
 	}
 }
 
-// Up to v1.14 masters after the first have a command of their own.
+// Up to v1.14, additional control plane nodes are upgraded with a separate command.
 func TestMastersOfOldReleasesAreUpgradedOneAfterTheOther(t *testing.T) {
 	_, result, err := runner.Play(parsePlayed(t, "masters.yaml", `ksim: 1
 name: masters
@@ -128,10 +130,10 @@ expect: [{name: the API stays, finally: 'traffic["reads"].longestOutage < durati
 	require.Empty(t, failures(result))
 }
 
-// kubeadm reads the cluster's configuration first, and refuses one that is two releases behind it.
+// kubeadm reads the cluster's configuration first, and rejects one that is two releases older than itself.
 func TestUpgradeThatSkipsAReleaseIsRefusedFirst(t *testing.T) {
 	const refused = "FATAL: this version of kubeadm only supports deploying clusters with the control plane version >= "
-	for release, says := range map[string][3]string{ // any order: a cluster each
+	for release, says := range map[string][3]string{ // any order: each release gets its own cluster
 		"v1.34": {"1.36.0", "error: [upgrade] " + refused + "1.35.0. Current version: v1.34.0\n",
 			"error: [upgrade/init config] " + refused + "1.35.0. Current version: v1.34.0\n"},
 		"v1.26": {"1.28.0", "[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n",
@@ -146,7 +148,8 @@ func TestUpgradeThatSkipsAReleaseIsRefusedFirst(t *testing.T) {
 	}
 }
 
-// etcd still lists the member of a machine whose disk was lost; kubeadm asks it before it adds another one.
+// etcd still lists the member of a machine that lost its disk, and kubeadm checks that member's health before it adds
+// another one.
 func TestMasterDoesNotJoinWhileEtcdListsItsOldMember(t *testing.T) {
 	_, result, err := runner.Play(parsePlayed(t, "lost.yaml", `ksim: 1
 name: lost

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/api"
 )
 
-// world is a scenario that a seed has made up.
+// world is a random scenario generated from a seed.
 type world struct {
 	*rand.Rand
 	seed                      uint64
@@ -21,26 +21,27 @@ type world struct {
 	workers, balancers        []string
 	cluster                   string
 	manifests                 []string
-	targets                   []string // workloads, as kubectl names them
+	targets                   []string // the workloads, in kubectl's kind/name form
 	steps                     []step
-	possible                  []trouble     // those that this world draws from
-	undo                      []string      // commands that end the troubles so far
-	busy                      time.Duration // until pauses, reboots and commands in the background have ended
+	possible                  []trouble     // the disruptions that this world draws from
+	undo                      []string      // commands that undo the disruptions so far
+	busy                      time.Duration // the time until all pauses, reboots and background commands have finished
 }
 
-// step is a step of the scenario. A trouble runs in the background and may fail; all other steps must succeed.
+// step is one step of the generated scenario. A disruption runs in the background and may fail; all other steps must
+// succeed.
 type step struct {
 	name, run string
 	after     time.Duration
 	trouble   bool
 }
 
-// newWorld makes up a world: troubles, in some worlds a procedure of the administrator, and more troubles.
+// newWorld generates a world: disruptions, in some worlds an administrative procedure, and then more disruptions.
 func newWorld(seed uint64) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), seed: seed}
 	w.chooseCluster()
 	w.must("the administrator gets ready", helpers)
-	for _, t := range troubles { // few kinds meet each other more often than all kinds would
+	for _, t := range troubles { // a small subset makes the chosen kinds of disruption interact more often
 		if w.oneIn(4) {
 			w.possible = append(w.possible, t)
 		}
@@ -70,7 +71,8 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
-// helpers are functions for the later steps. note writes a ConfigMap, and remembers it if the API has confirmed that.
+// shellHelpers defines shell functions for later steps. note creates a ConfigMap and records its name if the API
+// acknowledged the write.
 const helpers = `retry() { until "$@"; do sleep 5; done; }
 note() { kubectl create configmap $1 --request-timeout=5s > /dev/null && echo configmap/$1 >> acknowledged; }
 touch acknowledged`
@@ -85,7 +87,7 @@ func (w *world) oneIn(n int) bool { return w.IntN(n) == 0 }
 
 func pick[T any](w *world, from ...T) T { return from[w.IntN(len(from))] }
 
-// sometimes returns the text in one of n worlds.
+// sometimes returns text with probability 1/n, and "" otherwise.
 func (w *world) sometimes(n int, text string) string {
 	if w.oneIn(n) {
 		return text
@@ -93,7 +95,7 @@ func (w *world) sometimes(n int, text string) string {
 	return ""
 }
 
-// since returns the text from a minor release on, and the other one before.
+// byRelease returns text if the world's minor release is at least minor, and before otherwise.
 func (w *world) since(minor int, text, before string) string {
 	if w.minor >= minor {
 		return text
@@ -109,7 +111,7 @@ func numbered(role string, n int) (names []string) {
 }
 
 func (w *world) chooseCluster() {
-	oldest := pick(w, api.OldestMinor, api.NewestMinor-7) // recent releases are used more
+	oldest := pick(w, api.OldestMinor, api.NewestMinor-7) // favor recent releases
 	w.minor = oldest + w.IntN(api.NewestMinor-oldest+1)
 	w.kubeadm, w.external = !w.oneIn(4), w.oneIn(5)
 	w.addons = w.kubeadm && w.oneIn(4)
@@ -124,7 +126,8 @@ func (w *world) chooseCluster() {
 		w.members = numbered("etcd", pick(w, 1, 3, 3, 3, 3, 5))
 		w.cluster += fmt.Sprintf(", topology: external, etcd: %d", len(w.members))
 	}
-	// Some load balancers need no machine. Not all of them end idle connections, which old clients need: see below.
+	// Some load balancer kinds need no machine of their own. Not all of them close idle connections, which old clients
+	// rely on; see below.
 	others := []string{"per-node", "per-node, proxy: haproxy", "per-node, proxy: k3s", "dns", "aws, hairpin: works",
 		"azure, hairpin: works", "gcp"}
 	others = append(others, "keepalived")
@@ -135,7 +138,7 @@ func (w *world) chooseCluster() {
 		w.cluster += ", loadBalancer: {kind: " + others[w.seed/3%uint64(len(others))] + "}"
 	} else if len(w.controlPlanes) > 1 {
 		w.balancers = numbered("lb", pick(w, 1, 1, 1, 2))
-		// Before v1.20 clients send no pings. Only the balancer's timeout ends a watch whose server has lost power
+		// Before v1.20, clients send no pings, so only the load balancer's timeout ends a watch whose server has lost power
 		// (kubernetes/kubernetes#87615).
 		w.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(w.balancers), w.since(20, "", ", timeout: 2m"))
 	}
@@ -144,7 +147,7 @@ func (w *world) chooseCluster() {
 
 func (w *world) etcdIsAService() bool { return w.external || !w.kubeadm }
 
-// nodes returns the machines that have a kubelet.
+// nodes returns the machines that run a kubelet.
 func (w *world) nodes() []string {
 	if w.kubeadm {
 		return slices.Concat(w.controlPlanes, w.workers)
@@ -159,7 +162,8 @@ func (w *world) machines() []string {
 	return slices.Concat(w.controlPlanes, w.workers, w.balancers)
 }
 
-// expand replaces the words in capitals. Each word gets one value in the whole text.
+// expand replaces the uppercase placeholders in text with random values. Each placeholder gets the same value
+// throughout the text.
 func (w *world) expand(text string) string {
 	machines := w.machines()
 	w.Shuffle(len(machines), func(i, j int) { machines[i], machines[j] = machines[j], machines[i] })
@@ -181,10 +185,10 @@ func (w *world) expand(text string) string {
 	).Replace(text)
 }
 
-// must adds a step that has to succeed.
+// addRequiredStep adds a step that must succeed.
 func (w *world) must(name, run string) { w.steps = append(w.steps, step{name: name, run: run}) }
 
-// String returns the world as a scenario file.
+// String renders the world as a scenario file.
 func (w *world) String() string {
 	var b strings.Builder
 	indented := func(text, by string) string { return by + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n"+by) }

@@ -16,25 +16,25 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// invariants checks after each event what Kubernetes promises at all times. The cluster itself checks one more: no two
-// members lead etcd in one term. There is no such promise for controller managers and schedulers (client-go
-// tools/leaderelection: no fencing), so they need a single leader only in the end.
+// invariants checks Kubernetes' safety guarantees after every event. The cluster itself also checks that etcd has at
+// most one leader per term. Controller managers and schedulers have no such guarantee (client-go tools/leaderelection
+// has no fencing), so they need a single leader only at the end.
 type invariants struct {
 	run       *runner.Run
 	world     truth.World
 	seen      truth.Changes
 	positions [len(followed)]uint64
-	bound     map[types.UID]string // the nodes of all pods that ever had one
+	bound     map[types.UID]string // the node of every pod that was ever bound
 
-	// What has happened that ends a promise.
-	restored bool // etcd has forgotten what came after its snapshot
-	forced   bool // a pod was removed without the confirmation of its kubelet
+	// Past actions that void some of the guarantees.
+	restored bool // etcd was restored from a snapshot and lost all later writes
+	forced   bool // a pod was removed without its kubelet's confirmation
 }
 
-// mostObjects of one kind is many times what the largest world needs.
+// maxObjects is the limit on objects of one kind. It is many times what the largest world needs.
 const mostObjects = 300
 
-// followed are the resources whose changes are checked.
+// checkedResources lists the resources whose changes are checked.
 var followed = [...]*api.Resource{api.Pods, api.Deployments, api.ReplicaSets, api.StatefulSets, api.DaemonSets,
 	api.Jobs, api.PersistentVolumeClaims, api.VolumeAttachments}
 
@@ -42,13 +42,13 @@ func newInvariants(r *runner.Run) *invariants {
 	return &invariants{run: r, world: r.Cluster.World(), bound: map[types.UID]string{}}
 }
 
-// allow notes which promises a step ends.
+// relaxFor records which guarantees a step's command voids.
 func (v *invariants) allow(command string) {
 	has := func(text string) bool { return strings.Contains(command, text) }
 	v.restored = v.restored || has("snapshot restore")
 	v.forced = v.forced || v.restored || has("--grace-period=0") || has("delete node") || has("out-of-service=")
-	// An old kubelet reports a pod that it evicts as Failed before it stops the containers, and API servers remove such a
-	// pod at once (repaired by kubernetes/kubernetes#108366).
+	// An old kubelet reports an evicted pod as Failed before it stops the containers, and the API server then deletes the
+	// pod immediately (fixed by kubernetes/kubernetes#108366).
 	v.forced = v.forced || has("full-disk") && !releaseOf(v.run).EndsAfterContainers
 }
 
@@ -78,7 +78,7 @@ func (v *invariants) check() error {
 	return nil
 }
 
-// follow checks what has changed in the objects of a resource.
+// checkChanges checks the changes to a resource's objects since the given position.
 func (v *invariants) follow(res *api.Resource, position *uint64) error {
 	changes, now, known := v.world.Since(res, *position)
 	*position = now
@@ -89,8 +89,8 @@ func (v *invariants) follow(res *api.Resource, position *uint64) error {
 	}
 	n := len(v.world.Objects(res))
 	if n > mostObjects && res == api.Pods {
-		// Ended pods do pile up, as long as the scheduler does not know that a kubelet refuses them. They are collected
-		// only beyond --terminated-pod-gc-threshold.
+		// Terminated pods legitimately accumulate while the scheduler does not know that a kubelet rejects them. They are
+		// garbage collected only above --terminated-pod-gc-threshold.
 		n = len(slices.DeleteFunc(all[*corev1.Pod](v.world, res), ended))
 	}
 	if n > mostObjects {
@@ -122,7 +122,7 @@ func (v *invariants) follow(res *api.Resource, position *uint64) error {
 	return nil
 }
 
-// wrongChange says what is wrong with a change of an object; "" if nothing is.
+// invalidTransition describes why a change to an object is invalid, or returns "" if it is valid.
 func wrongChange(was, is api.Object) string {
 	switch {
 	case was.GetDeletionTimestamp() != nil && is.GetDeletionTimestamp() == nil:
@@ -147,7 +147,7 @@ func wrongChange(was, is api.Object) string {
 	return ""
 }
 
-// containers checks the containers that run on the machines.
+// checkContainers checks that containers run only where their pods are bound, and that no pod name runs twice.
 func (v *invariants) containers() error {
 	type identity struct{ namespace, pod string }
 	places := map[identity]string{}
@@ -169,7 +169,7 @@ func (v *invariants) containers() error {
 	return nil
 }
 
-// running goes over the running containers of all machines.
+// runningContainers iterates over the running containers of all machines.
 func running(r *runner.Run) func(func(machine string, c *containerd.Container) bool) {
 	return func(yield func(string, *containerd.Container) bool) {
 		for _, m := range r.Cluster.World().Machines() {

@@ -26,7 +26,8 @@ import (
 
 var elected = [...]string{"kube-controller-manager", "kube-scheduler"}
 
-// unsettled returns the first thing that a cluster without faults still has to do; nil if there is none.
+// checkSettled returns an error for the first way in which a fault-free cluster has not converged yet, or nil if it
+// has.
 func unsettled(r *runner.Run) error {
 	s := &state{World: r.Cluster.World(), run: r}
 	s.pods = slices.DeleteFunc(all[*corev1.Pod](s, api.Pods), ended)
@@ -39,15 +40,15 @@ func unsettled(r *runner.Run) error {
 	return nil
 }
 
-// state is a cluster at one moment.
+// clusterState is a view of a cluster at one moment.
 type state struct {
 	truth.World
 	run   *runner.Run
-	pods  []*corev1.Pod // that have not ended
-	store *mvcc.Store   // of one member
+	pods  []*corev1.Pod // the pods that are not in a terminal phase
+	store *mvcc.Store   // the store of one etcd member
 }
 
-// all returns the objects of a resource.
+// listObjects returns all objects of a resource.
 func all[T api.Object](w truth.World, res *api.Resource) (objects []T) {
 	for _, o := range w.Objects(res) {
 		objects = append(objects, o.(T))
@@ -55,9 +56,9 @@ func all[T api.Object](w truth.World, res *api.Resource) (objects []T) {
 	return objects
 }
 
-// releaseOf returns the release that a world begins with.
+// releaseOf returns the release that a world starts with.
 func releaseOf(r *runner.Run) *api.Release {
-	release, _ := api.ParseRelease(r.Scenario.Spec.Kubernetes) // the scenario was checked
+	release, _ := api.ParseRelease(r.Scenario.Spec.Kubernetes) // cannot fail: the scenario has been validated
 	return release
 }
 
@@ -71,7 +72,7 @@ func finished(job *batchv1.Job) bool {
 	})
 }
 
-// selected returns the pods of a namespace that have the labels.
+// selectPods returns the pods in a namespace that have the given labels.
 func (s *state) selected(namespace string, labels map[string]string) []*corev1.Pod {
 	return slices.DeleteFunc(slices.Clone(s.pods), func(pod *corev1.Pod) bool {
 		return pod.Namespace != namespace || !api.HasLabels(pod.Labels, labels)
@@ -82,7 +83,8 @@ func (s *state) owned(owner api.Object) []*corev1.Pod {
 	return slices.DeleteFunc(slices.Clone(s.pods), func(p *corev1.Pod) bool { return !metav1.IsControlledBy(p, owner) })
 }
 
-// controlPlane wants all members of etcd with the same data, all API servers ready, and one leader for each lock.
+// checkControlPlane requires that all etcd members have the same data, all API servers are ready, and each elected
+// component has exactly one leader.
 func (s *state) controlPlane() error {
 	etcd := s.Etcd()
 	var stores []*mvcc.Store
@@ -115,7 +117,7 @@ func (s *state) controlPlane() error {
 	return nil
 }
 
-// revisions returns when each key of a store was last written.
+// revisions returns the modification revision of each key in a store.
 func revisions(store *mvcc.Store) (list []int64) {
 	store.Each("/", func(kv *mvcc.KeyValue) bool {
 		list = append(list, kv.ModRevision)
@@ -124,7 +126,7 @@ func revisions(store *mvcc.Store) (list []int64) {
 	return list
 }
 
-// nodes wants a Ready node without the taints of conditions for each kubelet.
+// checkNodes requires a Ready Node without condition taints for each kubelet.
 func (s *state) nodes() error {
 	nodes := all[*corev1.Node](s, api.Nodes)
 	for _, m := range s.Machines() {
@@ -150,7 +152,7 @@ func (s *state) nodes() error {
 	return nil
 }
 
-// garbage wants every deletion completed, and no object whose owner is gone.
+// checkGarbage requires that every deletion has completed and that no object outlives its owner.
 func (s *state) garbage() error {
 	var objects []api.Object
 	exists := map[types.UID]bool{}
@@ -163,7 +165,7 @@ func (s *state) garbage() error {
 		exists[o.GetUID()] = true
 	}
 	shop := s.store.Get([]byte("/registry/example.com/shops/default/corner"))
-	// The garbage collector cannot ask for an owner whose kind is no longer served, and keeps its dependents
+	// The garbage collector cannot look up an owner whose kind is no longer served, so it keeps the dependents
 	// (pkg/controller/garbagecollector/errors.go restMappingError).
 	served := s.store.Get([]byte("/registry/apiextensions.k8s.io/customresourcedefinitions/shops.example.com")) != nil
 	for _, o := range objects {
@@ -182,7 +184,7 @@ func (s *state) garbage() error {
 	return nil
 }
 
-// containers wants each pod ready, and the machines to run exactly the containers that the API lists.
+// checkContainers requires that every pod is ready and that the machines run exactly the containers that the API lists.
 func (s *state) containers() error {
 	type place struct{ machine, pod, container string }
 	runs := map[place]*containerd.Container{}
@@ -219,8 +221,8 @@ func (s *state) containers() error {
 	return nil
 }
 
-// stranded reports whether a pod that is never restarted has lost its sandbox between the creation of a container and
-// its start. A real one stays Pending for ever, too (kubernetes/kubernetes#118321).
+// isStranded reports whether a pod with restartPolicy Never lost its sandbox between the creation and the start of a
+// container. Such a pod also stays Pending forever in a real cluster (kubernetes/kubernetes#118321).
 func (s *state) stranded(pod *corev1.Pod) bool {
 	runtime := s.run.Cluster.Containerd(pod.Spec.NodeName)
 	if runtime == nil || pod.Spec.RestartPolicy != corev1.RestartPolicyNever {
@@ -231,7 +233,8 @@ func (s *state) stranded(pod *corev1.Pod) bool {
 		func(b *containerd.Sandbox) bool { return b.ID == c.SandboxID && b.Ready })
 }
 
-// agree wants a controller to have seen the object's spec, and all numbers to be the same as the first.
+// checkCountsAgree requires that the controller has observed the object's current generation and that all the numbers
+// are equal.
 func agree(o api.Object, observed int64, numbers ...int32) error {
 	if observed != o.GetGeneration() || slices.Min(numbers) != slices.Max(numbers) {
 		return fmt.Errorf("a %s is not as it should be: %s has generation %d, observed %d, numbers %v",
@@ -251,7 +254,7 @@ func firstOf(errs []error) error {
 	return nil
 }
 
-// replicas wants as many pods as each workload asks for, of its current template, and a status that says so.
+// checkReplicas requires that each workload has the desired number of up-to-date pods, and that its status agrees.
 func (s *state) replicas() error {
 	var errs []error
 	for _, o := range all[*appsv1.ReplicaSet](s, api.ReplicaSets) {
@@ -275,7 +278,7 @@ func (s *state) replicas() error {
 	return firstOf(errs)
 }
 
-// current counts the pods that have the image and the variables of a template.
+// countUpToDate counts the pods whose image and environment variables match a template.
 func current(pods []*corev1.Pod, template *corev1.PodTemplateSpec) (n int32) {
 	for _, pod := range pods {
 		has, wanted := &pod.Spec.Containers[0], &template.Spec.Containers[0]
@@ -288,7 +291,7 @@ func current(pods []*corev1.Pod, template *corev1.PodTemplateSpec) (n int32) {
 	return n
 }
 
-// daemons wants one current pod of each DaemonSet on each node whose taints it tolerates.
+// checkDaemonSets requires one up-to-date pod of each DaemonSet on every node whose taints it tolerates.
 func (s *state) daemons() error {
 	var errs []error
 	for _, o := range all[*appsv1.DaemonSet](s, api.DaemonSets) {
@@ -305,13 +308,13 @@ func (s *state) daemons() error {
 			nodes = nodes + 1
 			served = served + min(count(here), 1)
 		}
-		// A node that changes while it has a pod of a deleted DaemonSet of the same name counts as served
-		// (daemon_controller.go syncNodeUpdate compares names).
+		// If a node changes while it has a pod of a deleted DaemonSet with the same name, the controller considers it
+		// covered (daemon_controller.go syncNodeUpdate compares names).
 		if releaseOf(s.run).DaemonSetNodeQueue && strings.Contains(s.run.Scenario.Text, o.Name+" -o yaml | kubectl replace") {
 			nodes = served
 		}
 		numbers := []int32{nodes, served, count(pods), current(pods, &o.Spec.Template)}
-		// The controller does not count again when a deleted node comes back with its pod (daemon_controller.go
+		// The controller does not update its counts when a deleted node returns with its pod (daemon_controller.go
 		// syncNodeUpdate).
 		if !strings.Contains(s.run.Scenario.Text, "delete node") {
 			numbers = append(numbers, o.Status.DesiredNumberScheduled, o.Status.UpdatedNumberScheduled, o.Status.NumberAvailable)
@@ -321,7 +324,7 @@ func (s *state) daemons() error {
 	return firstOf(errs)
 }
 
-// jobs wants each Job finished, and each CronJob to keep to its schedule of one Job a minute.
+// checkJobs requires that every Job has finished and that every CronJob keeps its schedule of one Job per minute.
 func (s *state) jobs() error {
 	if slices.ContainsFunc(s.pods, s.stranded) {
 		return nil
@@ -345,7 +348,7 @@ func (s *state) jobs() error {
 	return nil
 }
 
-// services wants the addresses of a Service's pods, and no others, in its Endpoints and in its EndpointSlices.
+// checkServices requires that each Service's Endpoints and EndpointSlices list exactly the addresses of its pods.
 func (s *state) services() error {
 	for _, service := range all[*corev1.Service](s, api.Services) {
 		if len(service.Spec.Selector) == 0 {
@@ -384,12 +387,12 @@ func (s *state) services() error {
 	return nil
 }
 
-// counts wants budgets and quotas to count the pods that there are.
+// checkPodCounts requires that PodDisruptionBudgets and ResourceQuotas count the pods that actually exist.
 func (s *state) counts() error {
 	var errs []error
 	for _, o := range all[*policyv1.PodDisruptionBudget](s, api.PodDisruptionBudgets) {
 		pods := s.selected(o.Namespace, o.Spec.Selector.MatchLabels)
-		// A budget cannot be computed while one of its pods has no controller.
+		// A PDB's status cannot be computed while one of its pods has no controller.
 		if !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return len(pod.OwnerReferences) == 0 }) {
 			errs = append(errs, agree(o, o.Status.ObservedGeneration, count(pods), o.Status.CurrentHealthy),
 				agree(o, o.Status.ObservedGeneration, 0, int32(len(o.Status.DisruptedPods))))
@@ -401,7 +404,7 @@ func (s *state) counts() error {
 	return firstOf(errs)
 }
 
-// volumes wants each volume bound, and attached exactly where a pod uses it.
+// checkVolumes requires that every volume is bound, and attached exactly to the nodes where pods use it.
 func (s *state) volumes() error {
 	for _, v := range all[*corev1.PersistentVolume](s, api.PersistentVolumes) {
 		if v.Status.Phase != corev1.VolumeBound {
@@ -427,7 +430,8 @@ func (s *state) volumes() error {
 	return nil
 }
 
-// versions lists the versions of all objects that should stand still: not heartbeats, locks, events and periodic work.
+// resourceVersions lists the versions of all objects that should stop changing. It skips Nodes, Leases, leader election
+// records, Events and CronJob objects.
 func versions(r *runner.Run) string {
 	var b strings.Builder
 	for _, res := range api.Resources() {

@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	longestPause   = 70 * time.Second // of a process or a machine: longer than any lease and any grace period of a node
-	longestCommand = 45 * time.Second // the administrator presses Ctrl-C then
+	longestPause   = 70 * time.Second // the longest pause of a process or machine; it exceeds every Lease duration and node grace period
+	longestCommand = 45 * time.Second // the administrator interrupts a command after this long
 )
 
-// trouble is a fault, or something that an administrator types. See expand for the words in capitals.
+// disruption is an injected fault or an administrator's command. See expand for the uppercase placeholders.
 type trouble struct {
 	name, run string
-	undo      string // ends it, if fault heal and fault start do not
-	needs     string // a word of the manifests, without which there is nothing to do it to
-	// rough troubles are left out while kubeadm changes files. An interrupted upgrade can leave a real node without a
-	// manifest, or with an empty one, and only a person can repair that.
+	undo      string // the command that ends the disruption, if "fault heal" and "fault start" do not
+	needs     string // text that the manifests must contain for the disruption to have a target
+	// unsafeDuringUpgrade excludes the disruption while kubeadm changes files. An interrupted upgrade can leave a real
+	// node with a missing or empty manifest, which needs manual repair.
 	rough bool
 }
 
@@ -79,11 +79,11 @@ var troubles = []trouble{
 		rough: true},
 }
 
-// undoing are functions that succeed when there is nothing to undo.
+// undoHelpers defines shell functions that also succeed when there is nothing to undo.
 const undoing = `uncordon() { kubectl uncordon $1 2>&1 | grep -e uncordoned -e 'nodes .* not found'; }
 untaint() { kubectl taint node $1 $2- 2>&1 | grep -e untainted -e 'not found'; }`
 
-// troubles adds so many of the world's troubles, some of them in quick succession.
+// addDisruptions adds up to n random disruptions from the world's pool, some of them in quick succession.
 func (w *world) troubles(n int, gently bool) {
 	from := slices.DeleteFunc(slices.Clone(w.possible), func(t trouble) bool { return gently && t.rough })
 	for range min(n, len(from)) {
@@ -104,7 +104,8 @@ func (w *world) troubles(n int, gently bool) {
 	}
 }
 
-// moment returns a time between two steps. A few are long enough for the default tolerations of pods to run out.
+// randomDelay returns a delay between two steps. A few delays are long enough for the pods' default tolerations to
+// expire.
 func (w *world) moment() time.Duration {
 	most := pick(w, 50*time.Millisecond, time.Second, 5*time.Second, 20*time.Second, time.Minute, 100*time.Second)
 	if w.oneIn(40) {
@@ -113,7 +114,7 @@ func (w *world) moment() time.Duration {
 	return time.Duration(w.Int64N(most.Milliseconds())) * time.Millisecond
 }
 
-// heal ends all troubles.
+// heal adds a step that ends all disruptions.
 func (w *world) heal() {
 	after := w.moment()
 	run := []string{"fault heal; fault start MACHINES"}
@@ -122,7 +123,7 @@ func (w *world) heal() {
 	}
 	run = append(run, "for machine in MACHINES; do retry ssh $machine true; done")
 	if len(w.undo) > 0 {
-		slices.Sort(w.undo) // ssh comes first: kubectl may need a kubelet to start the control plane
+		slices.Sort(w.undo) // sort so that ssh commands come first, because kubectl may need a kubelet to start the control plane
 		run = slices.Concat(run, []string{undoing}, w.undo)
 	}
 	w.steps = append(w.steps, step{name: "all faults end", run: w.expand(strings.Join(run, "\n")), after: after})
@@ -136,7 +137,7 @@ const (
 	memberReplaced = "a member of etcd that has lost its disk is replaced"
 )
 
-// stepNames returns the names of all troubles and procedures.
+// stepNames returns the names of all disruptions and procedures.
 func stepNames() []string {
 	names := []string{upgraded, restored, workerReplaced, memberReplaced}
 	for _, t := range troubles {
@@ -145,7 +146,8 @@ func stepNames() []string {
 	return names
 }
 
-// upgradeScript follows kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-upgrade, and repeats what fails.
+// upgradeScript follows kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-upgrade, and retries failed
+// commands.
 const upgradeScript = `(
   command="upgrade apply --yes v$version"
   for node in NODES; do
@@ -162,10 +164,10 @@ const upgradeScript = `(
   done
 ) > upgrade.log 2>&1 &`
 
-// upgrade adds an upgrade to the next minor release, with troubles while it is under way.
+// upgrade adds an upgrade to the next minor release, with disruptions while it is in progress.
 func (w *world) upgrade() {
 	version := api.ReleaseOf(w.minor + 1).Version()
-	repository := "true" // apt.kubernetes.io has all releases
+	repository := "true" // a no-op by default, because apt.kubernetes.io has all of its releases in one repository
 	if url := packages.RepositoryOf(api.ReleaseOf(w.minor + 1)).URL(); url != packages.Legacy.URL() {
 		repository = fmt.Sprintf("mkdir -p /etc/apt/keyrings; curl -fsSL %[1]s/Release.key | gpg --dearmor --yes -o %[2]s && "+
 			"echo 'deb [signed-by=%[2]s] %[1]s/ /' > %[3]s", url, packages.KeyFile, packages.SourceFile)
@@ -181,7 +183,7 @@ wait until %s.all(m, ["kubelet", "kube-apiserver", "kube-scheduler", "kube-contr
 
 func quoted(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
 
-// etcdctl returns the command with its certificates, to be typed on a member.
+// etcdctl returns the etcdctl command with its certificate flags, to be run on an etcd member's machine.
 func (w *world) etcdctl() string {
 	dir, name := "/etc/kubernetes/pki/etcd", "server"
 	if w.etcdIsAService() {
@@ -198,8 +200,9 @@ func (w *world) initialCluster() string {
 	return strings.Join(peers, ",")
 }
 
-// restore adds a snapshot, troubles and a restore (kubernetes.io/docs/tasks/administer-cluster/configure-upgrade-etcd).
-// The control plane is stopped meanwhile. Either the revision is raised, or all clients are restarted.
+// restore adds an etcd snapshot, disruptions and a restore
+// (kubernetes.io/docs/tasks/administer-cluster/configure-upgrade-etcd). The control plane is stopped during the
+// restore, which either bumps the revision or is followed by restarting all clients.
 func (w *world) restore() {
 	w.troubles(w.IntN(2), false)
 	w.heal()
@@ -241,7 +244,7 @@ done`)
 	w.must(restored, w.expand(strings.Join(lines, "\n")))
 }
 
-// replaceWorker adds the loss of a worker's disk, and its repair.
+// replaceWorker adds steps in which a worker loses its disk and rejoins the cluster.
 func (w *world) replaceWorker() {
 	worker := pick(w, w.workers...)
 	w.must("a worker loses its disk", "fault crash "+worker+"; fault lose-disk "+worker)
@@ -256,8 +259,8 @@ retry ssh %s "kubeadm reset --force; $join"`, worker)
 		worker, join))
 }
 
-// replaceMember adds the loss of a member's disk, and its repair. The member does not start again before that: one that
-// has forgotten what it has acknowledged and voted for breaks the promises of raft.
+// replaceMember adds steps in which an etcd member loses its disk and is replaced. The member is not restarted before
+// that, because a member that forgets its acknowledged entries and votes breaks Raft's guarantees.
 func (w *world) replaceMember() {
 	i := w.IntN(len(w.members))
 	lost, etcdctl := w.members[i], "ssh "+w.members[(i+1)%len(w.members)]+" "+w.etcdctl()

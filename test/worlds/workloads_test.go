@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// chooseWorkloads gives the world a Deployment, and each other kind of workload with some chance. They all fit on one
-// worker, so that all pods can run in the end.
+// chooseWorkloads adds a Deployment, and each other kind of workload at random. They all fit on one worker, so that
+// every pod can eventually run.
 func (w *world) chooseWorkloads() {
 	w.add("deployment", "web", w.controller("Deployment", "web", pick(w, "", "strategy: {type: Recreate}",
 		"strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}", "minReadySeconds: 5")))
@@ -20,7 +20,7 @@ func (w *world) chooseWorkloads() {
 	}
 }
 
-// add adds a workload, and perhaps a Service and a budget for its pods.
+// addWorkload adds a workload and, at random, a Service and a PodDisruptionBudget for its pods.
 func (w *world) add(kind, name, manifest string) {
 	w.targets, w.manifests = append(w.targets, kind+"/"+name), append(w.manifests, manifest)
 	if w.oneIn(2) {
@@ -33,12 +33,12 @@ func (w *world) add(kind, name, manifest string) {
 	}
 }
 
-// object returns a manifest. The name may be followed by other fields of the metadata.
+// objectYAML returns a manifest. name may be followed by other metadata fields.
 func object(version, kind, name string, spec ...string) string {
 	return fmt.Sprintf("apiVersion: %s\nkind: %s\nmetadata: {name: %s}\n%s", version, kind, name, block("spec", spec...))
 }
 
-// block returns a field of YAML with those of the fields in it that are not empty.
+// yamlBlock returns a YAML mapping with the given name that contains the non-empty fields.
 func block(name string, fields ...string) string {
 	text := name + ":"
 	for _, field := range fields {
@@ -56,7 +56,7 @@ func (w *world) controller(kind, name string, more ...string) string {
 
 func (w *world) replicas() string { return "replicas: " + strconv.Itoa(1+w.IntN(3)) }
 
-// template returns the template of pods that run a server.
+// serverTemplate returns a pod template that runs a server.
 func (w *world) template(app, container string) string {
 	behaviour := pick(w, "starts=200ms", "pulls=3s", "ready=4s", "stops=5s", "stops=never")
 	container += w.sometimes(3, ", readinessProbe: {httpGet: {port: 80}}") +
@@ -70,7 +70,7 @@ func (w *world) template(app, container string) string {
 			`containers: [{name: main, image: "nginx:1.28", resources: {requests: {cpu: 10m}}`+container+"}]"))
 }
 
-// tolerations lets most pods leave a lost node early, so that short faults move pods, too.
+// tolerations returns short tolerations for most pods, so that even brief faults cause evictions.
 func (w *world) tolerations() string {
 	if w.oneIn(4) {
 		return ""
@@ -100,16 +100,16 @@ func (w *world) statefulSet() {
 func (w *world) daemonSet() {
 	surge := w.since(22, w.sometimes(3, "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}"), "")
 	if slices.ContainsFunc(w.possible, func(t trouble) bool { return strings.Contains(t.run, "full-disk") }) {
-		surge = "" // it would make thousands of pods that the kubelet refuses, as in kubernetes/kubernetes#124388
+		surge = "" // maxSurge would create thousands of pods that the kubelet rejects, as in kubernetes/kubernetes#124388
 	}
 	w.add("daemonset", "agent", object("apps/v1", "DaemonSet", "agent", "selector: {matchLabels: {app: agent}}",
 		surge, w.template("agent", "")))
 }
 
-// task returns the template of pods that end after some seconds.
+// taskTemplate returns a pod template whose container exits with the given status after some seconds.
 func (w *world) task(seconds, status int) string {
 	policy := pick(w, "Never", "OnFailure")
-	if status != 0 { // an orphan would be restarted for ever
+	if status != 0 { // with OnFailure, an orphaned pod would be restarted forever
 		policy = "Never"
 	}
 	return block("template", block("spec", "restartPolicy: "+policy, w.tolerations(),
@@ -118,7 +118,7 @@ func (w *world) task(seconds, status int) string {
 			status)))
 }
 
-// job adds a Job. A step creates it, so that it is still at work when the troubles begin.
+// job adds a Job. It is created by a step, so that it is still running when the disruptions begin.
 func (w *world) job() {
 	w.targets = append(w.targets, "job/work")
 	w.must("a Job is created", "kubectl create -f - <<END\n"+object("batch/v1", "Job", "work",
@@ -130,7 +130,7 @@ func namespace(name string) string {
 	return "{apiVersion: v1, kind: Namespace, metadata: {name: " + name + "}}\n---\n"
 }
 
-// periodic is the namespace of CronJobs. Its objects never stop changing.
+// cronJobNamespace is the namespace for CronJobs, whose objects never stop changing.
 const periodic = "periodic"
 
 func (w *world) cronJob() {
@@ -149,7 +149,7 @@ func (w *world) barePod() {
 		"restartPolicy: "+pick(w, "Always", "Never"), `containers: [{name: main, image: "nginx:1.28"}]`))
 }
 
-// quota adds a namespace whose quota is just enough for its ReplicaSet.
+// quota adds a namespace whose quota is exactly enough for its ReplicaSet.
 func (w *world) quota() {
 	w.manifests = append(w.manifests, namespace("limited")+
 		object("v1", "ResourceQuota", "pods, namespace: limited", `hard: {pods: "2"}`)+"\n---\n"+
@@ -158,7 +158,7 @@ func (w *world) quota() {
 			strings.Replace(w.template("counted", ""), "name: settings}", "name: settings, optional: true}", 1)))
 }
 
-// customResource adds a Shop that owns a Deployment.
+// customResource adds a custom resource of kind Shop that owns a Deployment.
 func (w *world) customResource() {
 	if w.minor < 16 {
 		return

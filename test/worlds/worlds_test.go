@@ -30,22 +30,22 @@ var (
 )
 
 const (
-	// patience is how long a cluster without faults may take for a step, or to settle. The longest waits that Kubernetes
-	// has are 1000 s between two tries of a controller, and a quarter of an hour until TCP gives a connection up.
+	// settleTimeout is how long a fault-free cluster may take to finish a step or to converge. The longest waits in
+	// Kubernetes are 1000s between two retries of a controller, and 15 minutes until TCP gives up on a connection.
 	patience = 35 * time.Minute
-	// calm is how long a settled cluster must stay as it is.
+	// quietPeriod is how long a converged cluster must remain unchanged.
 	calm      = 30 * time.Second
 	lookEvery = 10 * time.Second
-	// mostEvents ends a world in which a component works without a pause.
+	// maxEvents aborts a world in which a component is stuck in a busy loop.
 	mostEvents = 3_000_000
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(600) // a world keeps little of what it allocates
+	debug.SetGCPercent(600) // a world retains little of what it allocates
 	os.Exit(m.Run())
 }
 
-// Whatever has happened to a cluster, it breaks no invariant, and it settles when all faults have ended.
+// Whatever happens to a cluster, it must never violate an invariant, and must converge once all faults have ended.
 func TestRandomWorldsSettle(t *testing.T) {
 	if *saved != "" {
 		text, err := os.ReadFile(*saved)
@@ -85,7 +85,7 @@ func TestRandomWorldsSettle(t *testing.T) {
 		}
 	}
 	t.Logf("%d of %d worlds settled, in %s of virtual time", passed, count, virtual.Round(time.Minute))
-	if count >= 500 { // a command with a mistake would fail every time, and test nothing
+	if count >= 500 { // a step with a broken command would always fail and test nothing
 		for _, name := range stepNames() {
 			t.Logf("%5d times: %s", worked[name], name)
 			if worked[name] == 0 {
@@ -95,7 +95,7 @@ func TestRandomWorldsSettle(t *testing.T) {
 	}
 }
 
-// report fails the test, and saves the world as a scenario.
+// reportFailure fails the test and saves the world as a scenario file.
 func report(t *testing.T, w *world, o outcome) {
 	t.Helper()
 	if *shrink {
@@ -103,7 +103,7 @@ func report(t *testing.T, w *world, o outcome) {
 	}
 	file := filepath.Join(os.TempDir(), fmt.Sprintf("ksim-world-%d.yaml", w.seed))
 	end := o.at + time.Second
-	for _, s := range w.steps { // each step has to begin before the end
+	for _, s := range w.steps { // the duration must be long enough for every step to start
 		end += s.after
 	}
 	text := fmt.Sprintf("%sduration: %s\n", w, end.Round(time.Second))
@@ -112,7 +112,7 @@ func report(t *testing.T, w *world, o outcome) {
 		w.seed, w.minor, o.at.Round(time.Millisecond), o.err, w.seed, file)
 }
 
-// shrink removes each workload and each trouble without which the world fails in the same way.
+// shrink removes every workload and disruption that is not needed to reproduce the same kind of failure.
 func (w *world) shrink(o outcome) outcome {
 	try := func(smaller world) {
 		if again := play(smaller.String(), ""); again.err != nil && again.kind() == o.kind() {
@@ -137,9 +137,9 @@ func (w *world) shrink(o outcome) outcome {
 	return o
 }
 
-// outcome is how a world has ended.
+// outcome is the result of running a world.
 type outcome struct {
-	err    error // its text begins with the kind of failure and a colon
+	err    error // nil on success; the message starts with the kind of failure and a colon
 	at     time.Duration
 	events uint64
 	worked []string // the names of the steps that succeeded
@@ -150,7 +150,7 @@ func (o outcome) kind() string {
 	return kind
 }
 
-// play plays a world, without the mechanism if one is named.
+// runWorld runs a world. If broken is not empty, that mechanism is disabled.
 func play(text, broken string) (o outcome) {
 	text, _, _ = strings.Cut(text, "\nduration: ")
 	s, err := scenario.Parse(scenario.Source{Name: "world.yaml", Data: []byte(text + "\nduration: 24h\n")})
@@ -178,7 +178,7 @@ func play(text, broken string) (o outcome) {
 	return o
 }
 
-// drive runs all steps, and goes on until the cluster has settled.
+// runUntilSettled runs all steps, and continues until the cluster has converged.
 func drive(r *runner.Run) error {
 	watch := newInvariants(r)
 	steps := r.Scenario.Steps
@@ -243,7 +243,8 @@ func firstDifference(before, after string) string {
 	return "one is gone"
 }
 
-// The checks can fail: without each of these mechanisms, one of the first worlds that need it says what is wrong.
+// This test proves that the checks can fail: with each mechanism disabled, one of the first worlds that depend on it
+// must report the expected error.
 func TestWorldsNoticeBrokenMechanisms(t *testing.T) {
 	thorough.Skip(t)
 	for _, m := range []struct{ mechanism, needs, kind string }{

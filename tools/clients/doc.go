@@ -1,5 +1,6 @@
-// Package clients tests ksim with the Go libraries that real controllers are made of: client-go and controller-runtime.
+// Package clients tests ksim against the Go libraries that real controllers are built with: client-go and
+// controller-runtime.
 //
-// It is a module of its own, so that ksim does not depend on them. Its go.mod is also an example of what a module needs
-// to use the package simtest. Run the tests with: go -C tools/clients test .
+// It is a separate module so that ksim does not depend on those libraries. Its go.mod also shows what a module needs in
+// order to use package simtest. Run the tests with: go -C tools/clients test .
 package clients

@@ -31,8 +31,8 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// An informer gets its objects as the initial events of a watch, in protobuf, and follows them when all API servers
-// restart. Where the release has no WatchList, it is refused and lists instead.
+// An informer receives its objects as the initial events of a protobuf watch, and stays in sync when all API servers
+// restart. On releases without WatchList, that request is rejected and the informer falls back to a list.
 func TestAnInformerFollowsPodsThroughARestart(t *testing.T) {
 	for _, tt := range []struct {
 		release string
@@ -82,7 +82,8 @@ func TestAnInformerFollowsPodsThroughARestart(t *testing.T) {
 	}
 }
 
-// The clientset of CustomResourceDefinitions sends protobuf, which ksim reads without their Go types.
+// The apiextensions clientset sends CustomResourceDefinitions as protobuf, which ksim decodes without importing their
+// Go types.
 func TestADefinitionSurvivesProtobuf(t *testing.T) {
 	var sent apiextensionsv1.CustomResourceDefinition
 	require.NoError(t, yaml.UnmarshalStrict([]byte(`

@@ -26,7 +26,8 @@ func newShop() *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "Shop"}}
 }
 
-// shops gives each Shop a Deployment of its size, and says in its status how many pods are ready.
+// shopReconciler creates a Deployment of the requested size for each Shop, and reports the number of ready pods in the
+// Shop's status.
 type shops struct{ client.Client }
 
 func (s shops) Reconcile(ctx context.Context, r reconcile.Request) (reconcile.Result, error) {
@@ -50,7 +51,7 @@ func (s shops) Reconcile(ctx context.Context, r reconcile.Request) (reconcile.Re
 	return reconcile.Result{}, s.Status().Update(ctx, shop)
 }
 
-// operate runs one replica of the operator, and starts it again when it has lost its lease, as a kubelet would.
+// runOperator runs one replica of the operator and restarts it whenever it loses its Lease, as a kubelet would.
 func operate(t *testing.T, cluster *rest.Config) {
 	for t.Context().Err() == nil {
 		manager, err := ctrl.NewManager(cluster, ctrl.Options{LeaderElection: true, LeaderElectionID: "shops",
@@ -68,8 +69,8 @@ func operate(t *testing.T, cluster *rest.Config) {
 	}
 }
 
-// envtest installs a definition. Two replicas of an operator elect a leader, which makes a Deployment. The operator
-// goes on after a control plane node has crashed, and the garbage collector follows its owner references.
+// envtest installs a CRD, and two operator replicas elect a leader that creates a Deployment. The operator must keep
+// working after a control plane node crashes, and the garbage collector must follow its owner references.
 func TestAnOperatorSurvivesALostControlPlaneNode(t *testing.T) {
 	ctrl.SetLogger(logr.Discard())
 	c := simtest.Start(t, simtest.Options{Speed: 4})

@@ -2,8 +2,8 @@
 //
 //	go run ./tools/setmodule example.com/you/ksim
 //
-// It rewrites the go.mod files, the imports, and package paths wherever else they are written: in string constants,
-// linker flags, scripts and documents. The word "ksim" stays where it names the program or the file format.
+// It rewrites the go.mod files, the imports, and package paths in string constants, linker flags, scripts and
+// documents. The word "ksim" is left unchanged where it names the program or the file format.
 package main
 
 import (
@@ -121,12 +121,12 @@ func newRenamer(root, newPath string) (*renamer, error) {
 		oldPath: oldPath,
 		newPath: newPath,
 		patterns: []*regexp.Regexp{
-			// A package path. Requiring a top-level directory tells it apart from file names such as /run/NAME/lock.
+			// Match a package path. Requiring a top-level directory distinguishes it from file names such as /run/NAME/lock.
 			regexp.MustCompile(`(^|[^\w./-])` + old + `(/(?:` + strings.Join(dirs, "|") + `)\b)`),
-			// The directives of a go.mod file, also where a document quotes them.
+			// Match go.mod directives, including those quoted in documents.
 			regexp.MustCompile(`(?m)^(module )` + old + `(\r?)$`),
 			regexp.MustCompile(`(?m)^(require |replace |\t)` + old + `( v\d\S*(?: // indirect)?\r?$| => )`),
-			// A constant that holds the module path, as in test/laws.
+			// Match a constant that holds the module path, such as the one in test/laws.
 			regexp.MustCompile(`(\bmodule(?:Path)? += ")` + old + `(")`),
 		},
 		docImport: regexp.MustCompile(`(?m)^((?:import |\t)")` + old + `("\r?)$`),
@@ -156,7 +156,8 @@ func (r *renamer) rewrite(path string, original []byte) ([]byte, error) {
 	return text, nil
 }
 
-// rewriteRootImport renames imports of the module's root package. Only a parser can tell them from other strings.
+// rewriteRootImport rewrites imports of the module's root package. It parses the file, because a pattern cannot
+// distinguish them from other strings.
 func (r *renamer) rewriteRootImport(path string, text []byte) ([]byte, error) {
 	fset := token.NewFileSet()
 	file, err := parser.ParseFile(fset, path, text, parser.ImportsOnly)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestOnlyTheModulePathIsReplaced(t *testing.T) {
-	// MODULE stands for the module path. Every literal "demo" means something else, and must stay.
+	// MODULE is a placeholder for the module path. Every literal "demo" has another meaning and must remain unchanged.
 	files := []struct{ name, text string }{
 		{"go.mod", "module MODULE\n"},
 		{"tools/x/go.mod", "module MODULE/tools/x\n\nrequire (\n\tMODULE v0.0.0\n)\n\nreplace MODULE => ../demo\n"},

@@ -17,11 +17,11 @@ import (
 	"strings"
 )
 
-// kubectl explain shows which fields are required and which values they take. The types of k8s.io/api say that only in
-// comments, from which Kubernetes generates its OpenAPI definitions. This file follows the same rules (kube-openapi,
-// pkg/generators).
+// "kubectl explain" shows which fields are required and which values they accept. The types in k8s.io/api state this
+// only in comments, from which Kubernetes generates its OpenAPI definitions. This file applies the same rules
+// (kube-openapi, pkg/generators).
 
-// definition and allowed are those of package explain.
+// definition lists the required fields and enum values of an API type. Its JSON form is read by package explain.
 type definition struct {
 	Required []string           `json:"required,omitempty"`
 	Allowed  map[string]allowed `json:"allowed,omitempty"`
@@ -32,29 +32,30 @@ type allowed struct {
 	Means  string   `json:"means,omitempty"`
 }
 
-// declarations are those of all packages, by names such as core/v1.Protocol.
+// declarations indexes the types and constants of all API packages by qualified name, such as core/v1.Protocol.
 type declarations struct {
 	structs map[string]structure
 	enums   map[string]bool
-	values  map[string][]constant // by type
-	texts   map[string]string     // the values of constants, by name
+	values  map[string][]constant // constants, keyed by the name of their type
+	texts   map[string]string     // string values of constants, keyed by constant name
 }
 
-// constant is a value of a type. Its text is that of the constant named source, which may be itself.
+// constant is a typed constant and its doc comment. source names the constant that holds its literal value, which may
+// be itself.
 type constant struct{ source, comment string }
 
-// structure is a struct with its comment and the file that declares it.
+// structDecl is a struct type together with its doc comment and the file that declares it.
 type structure struct {
 	*ast.StructType
 	doc  *ast.CommentGroup
 	file *ast.File
 }
 
-// declarationsOf reads the types in folders that have a folder for each group, as k8s.io/api has.
+// parseDeclarations parses the API types in file trees that have one directory per API group, like k8s.io/api.
 func declarationsOf(folders ...fs.FS) (*declarations, error) {
 	d := &declarations{map[string]structure{}, map[string]bool{}, map[string][]constant{}, map[string]string{}}
 	for _, folder := range folders {
-		names, _ := fs.Glob(folder, "*/v*/types*.go") // the pattern is valid
+		names, _ := fs.Glob(folder, "*/v*/types*.go") // cannot fail: the glob pattern is valid
 		if len(names) == 0 {
 			return nil, fmt.Errorf("there are no types in %v", folder)
 		}
@@ -73,14 +74,14 @@ func declarationsOf(folders ...fs.FS) (*declarations, error) {
 	return d, nil
 }
 
-// definitions returns the file definitions.json for a version of k8s.io/api.
+// generateDefinitions returns the contents of definitions.json for a version of k8s.io/api.
 func definitions(module fs.FS) (string, error) {
 	d, err := declarationsOf(module)
 	if err != nil {
 		return "", err
 	}
 	all := map[string]definition{}
-	for name := range d.structs { // any order: fills a map
+	for name := range d.structs { // any order: the results are stored in a map
 		def := definition{Allowed: map[string]allowed{}}
 		d.define(name, &def)
 		if def.Required != nil || len(def.Allowed) > 0 {
@@ -127,19 +128,19 @@ func (d *declarations) collectValue(pkg string, file *ast.File, spec *ast.ValueS
 	source := typeName(pkg, file, value)
 	if literal, ok := value.(*ast.BasicLit); ok {
 		source = pkg + "." + spec.Names[0].Name
-		d.texts[source], _ = strconv.Unquote(literal.Value) // a number has no text
+		d.texts[source], _ = strconv.Unquote(literal.Value) // numeric constants fail to unquote and are stored as ""
 	}
 	comment := strings.Fields(strings.TrimPrefix(spec.Doc.Text(), spec.Names[0].Name))
 	name := typeName(pkg, file, of)
 	d.values[name] = append(d.values[name], constant{source, strings.Join(comment, " ")})
 }
 
-// marked reports whether a comment has a line such as +optional or +k8s:optional.
+// hasMarker reports whether a comment contains a marker line such as +optional or +k8s:optional.
 func marked(comment *ast.CommentGroup, marker string) bool {
 	return regexp.MustCompile(`(?m)^\s*\+(k8s:)?` + marker + `\b`).MatchString(comment.Text())
 }
 
-// typeName returns the name of a type or constant, or of what a pointer leads to; "" if it has none.
+// typeName returns the qualified name of a type or constant, dereferencing pointers. It returns "" for an unnamed type.
 func typeName(pkg string, file *ast.File, e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.StarExpr:
@@ -157,7 +158,7 @@ func typeName(pkg string, file *ast.File, e ast.Expr) string {
 	return ""
 }
 
-// define adds the fields of a structure to a definition.
+// addFields adds the required and enum fields of the named struct to a definition.
 func (d *declarations) define(name string, def *definition) {
 	s, known := d.structs[name]
 	if !known {
@@ -187,7 +188,7 @@ func (d *declarations) define(name string, def *definition) {
 
 func (d *declarations) allowed(of string) allowed {
 	comments := map[string]string{}
-	for _, c := range slices.Backward(d.values[of]) { // the first constant with a text explains it
+	for _, c := range slices.Backward(d.values[of]) { // iterate backward so that the first constant with a given value provides its comment
 		comments[d.texts[c.source]] = c.comment
 	}
 	a := allowed{slices.Sorted(maps.Keys(comments)), "Possible enum values:"}

@@ -9,16 +9,17 @@ import (
 	"strings"
 )
 
-// fact is something that releases offer: a kind, a field, a gate, a command or a flag. If its detail changes, the fact
-// ends, and another one of the same name begins.
+// releaseFact records that a range of Kubernetes releases has a kind, field, feature gate, command or flag. When its
+// detail changes, the range ends and a new fact with the same name begins.
 type fact struct {
-	first, last  int // minors; last is 0 as long as it is there
+	first, last  int // first and last minor release; last is 0 if the newest release still has it
 	name, detail string
 }
 
 func (f fact) in(minor int) bool { return f.first <= minor && (f.last == 0 || minor <= f.last) }
 
-// history is what all releases that were read have offered. known.txt keeps it, so only a new release must be compiled.
+// releaseHistory holds the facts of all releases read so far. It is stored in known.txt, so that only new releases need
+// to be compiled.
 type history struct {
 	newest int
 	facts  []fact
@@ -57,7 +58,7 @@ func (h *history) String() string {
 	return b.String()
 }
 
-// add records what the next release offers. The newest one may be added again, as with a later patch.
+// add records the facts of the next release. The newest release may be added again, for example for a later patch.
 func (h *history) add(minor int, offered map[string]string) {
 	h.facts = slices.DeleteFunc(h.facts, func(f fact) bool { return f.first == minor })
 	fresh := maps.Clone(offered)
@@ -73,14 +74,14 @@ func (h *history) add(minor int, offered map[string]string) {
 			f.last = minor - 1
 		}
 	}
-	for name, detail := range fresh { // any order: sorted below
+	for name, detail := range fresh { // any order: the facts are sorted below
 		h.facts = append(h.facts, fact{minor, 0, name, detail})
 	}
 	slices.SortFunc(h.facts, func(a, b fact) int { return cmp.Or(strings.Compare(a.name, b.name), a.first-b.first) })
 	h.newest = minor
 }
 
-// of returns the details of what a release offers, by name.
+// factsIn returns the facts of a minor release, as a map from name to detail.
 func (h *history) of(minor int) map[string]string {
 	offered := map[string]string{}
 	for _, f := range h.facts {
@@ -91,7 +92,7 @@ func (h *history) of(minor int) map[string]string {
 	return offered
 }
 
-// changes lists how a release differs from the one before, in the facts of one sort, such as "kind".
+// changes lists how a release differs from the previous one in one category of facts, such as "kind".
 func (h *history) changes(sort string, minor int) (lines []string) {
 	before, now := h.of(minor-1), h.of(minor)
 	all := maps.Clone(before)
@@ -113,8 +114,8 @@ func (h *history) changes(sort string, minor int) (lines []string) {
 	return lines
 }
 
-// later returns a file that lists the facts of one sort that a release lacks and later ones have. Each line has the
-// minor that first has the fact, a tab, and its name.
+// formatLaterFacts returns the contents of a file that lists the facts of one category that were added after the given
+// release. Each line has the first minor release with the fact, a tab, and the fact's name.
 func (h *history) later(minor int, sort string) string {
 	text := fmt.Sprintf("# Written by tools/upstream; do not edit. These came after v1.%d.\n", minor)
 	listed := h.of(minor)
@@ -128,7 +129,7 @@ func (h *history) later(minor int, sort string) string {
 	return text
 }
 
-// commandFacts returns the facts in a file commands.txt: a line for each command, and an indented one for each flag.
+// commandFacts parses the facts in a commands.txt file, which has one line per command and one indented line per flag.
 func commandFacts(commands string) map[string]string {
 	facts, command := map[string]string{}, ""
 	for line := range strings.Lines(commands) {

@@ -1,10 +1,10 @@
-// Command upstream reads the Go libraries of a Kubernetes release, writes ksim's generated files again, and lists what
-// a person must decide to add that release. docs/architecture.md describes the whole procedure.
+// Command upstream reads the Go libraries of a Kubernetes release, regenerates ksim's generated files, and lists the
+// manual decisions needed to support that release. docs/architecture.md describes the whole procedure.
 //
 //	go -C tools/upstream run . v1.38.0
 //	go -C tools/upstream run . -old /src/kubernetes-1.37 -new /src/kubernetes-1.38 v1.38.0
 //
-// It is a module of its own, and compiles those libraries in a third one, in the user's cache folder.
+// It is a separate module, and compiles those libraries in a third module in the user's cache directory.
 package main
 
 import (
@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// release is a release of Kubernetes.
+// release is a Kubernetes version, v1.minor.patch.
 type release struct{ minor, patch int }
 
 func parseRelease(text string) (r release, err error) {
@@ -30,7 +30,7 @@ func parseRelease(text string) (r release, err error) {
 
 func (r release) String() string { return fmt.Sprintf("v1.%d.%d", r.minor, r.patch) }
 
-// module is the version of the release's libraries.
+// moduleVersion returns the Go module version of the release's libraries, such as v0.38.0.
 func (r release) module() string { return fmt.Sprintf("v0.%d.%d", r.minor, r.patch) }
 
 func main() {

@@ -12,20 +12,20 @@ import (
 	"strings"
 )
 
-// Server-side apply and OpenAPI need to know how lists, maps and structures are merged, and the defaults of the keys of
-// lists. The types say that only in comments such as +listType=map (kube-openapi, pkg/generators).
+// Server-side apply and OpenAPI need to know how lists, maps and structs are merged, and the default values of list
+// keys. The API types state this only in marker comments such as +listType=map (kube-openapi, pkg/generators).
 
 var markerLine = regexp.MustCompile(`(?m)^\s*\+(listType|listMapKey|mapType|structType|default)=(.*)$`)
 
-// markers returns the file markers.txt for versions of k8s.io/api and k8s.io/apimachinery.
+// generateMarkers returns the contents of markers.txt for the given versions of k8s.io/api and k8s.io/apimachinery.
 func markers(api, machinery fs.FS) (string, error) {
-	apis, _ := fs.Sub(machinery, "pkg/apis") // the name is valid
+	apis, _ := fs.Sub(machinery, "pkg/apis") // cannot fail: the path is valid
 	d, err := declarationsOf(api, apis)
 	if err != nil {
 		return "", err
 	}
 	var lines []string
-	for name, s := range d.structs { // any order: sorted below
+	for name, s := range d.structs { // any order: the lines are sorted below
 		lines = append(lines, d.markersLine(name, s.doc))
 		for _, f := range s.Fields.List {
 			if f.Tag == nil {
@@ -41,7 +41,7 @@ func markers(api, machinery fs.FS) (string, error) {
 	return strings.Join(lines, ""), nil
 }
 
-// markersLine returns the line for a type or a field, or "" if its comment has no markers.
+// markersLine returns the markers.txt line for a type or field, or "" if its comment has no markers.
 func (d *declarations) markersLine(name string, comment *ast.CommentGroup) string {
 	found := map[string]string{}
 	for _, m := range markerLine.FindAllStringSubmatch(comment.Text(), -1) {

@@ -20,24 +20,26 @@ import (
 	"golang.org/x/mod/zip"
 )
 
-// imported are the modules that the readers import. Kubernetes publishes them as v0.N.P with each release v1.N.P.
+// readerModules lists the modules that the reader programs import. Kubernetes publishes them as v0.N.P for each release
+// v1.N.P.
 var imported = []string{"k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiserver", "k8s.io/cli-runtime",
 	"k8s.io/client-go", "k8s.io/component-base", "k8s.io/kubectl", "k8s.io/kubelet"}
 
-// reading is what the readers print.
+// readerOutput is the combined JSON output of the reader programs in tools/upstream/reader.
 type reading struct {
 	Facts          map[string]string
-	Commands, Help string // the files of package usage; "": kubectl needs a newer Go
-	Kubelet        string // the types of the kubelet's configuration file
+	Commands, Help string // contents of package usage's data files; empty if kubectl needs a newer Go version
+	Kubelet        string // Go source for the types of the kubelet's configuration file
 }
 
-// listed is what the go command says of a module.
+// moduleInfo is the JSON output of "go list -m" and "go mod download" for one module.
 type listed struct{ Path, Version, GoMod, Zip, Dir, Error string }
 
-// read compiles the readers against the libraries of a release, in a module of its own in work, and runs them.
+// runReaders compiles the reader programs against a release's libraries, in a temporary module in the work directory,
+// and runs them.
 func read(readers, work string, r release) (*reading, error) {
 	file := &modfile.File{}
-	_ = file.AddModuleStmt("reader") // cannot fail
+	_ = file.AddModuleStmt("reader") // AddModuleStmt never returns an error
 	if err := writeModule(work, file); err != nil {
 		return nil, err
 	}
@@ -54,7 +56,7 @@ func read(readers, work string, r release) (*reading, error) {
 			return nil, err
 		}
 		if dir != "" {
-			_ = file.AddReplace(m.Path, "", dir, "") // cannot fail
+			_ = file.AddReplace(m.Path, "", dir, "") // cannot fail: the replacement is a local directory
 			lowered++
 		}
 	}
@@ -64,7 +66,7 @@ func read(readers, work string, r release) (*reading, error) {
 	var env []string
 	if lowered > 0 {
 		log.Printf("%d modules ask for a newer Go than %s: compiling copies of them that do not", lowered, goVersion())
-		env = []string{"GOEXPERIMENT=jsonv2"} // Go 1.26 has encoding/json/v2 only as an experiment
+		env = []string{"GOEXPERIMENT=jsonv2"} // Go 1.26 provides encoding/json/v2 only as an experiment
 	}
 	log.Printf("compiling the libraries of %s, which takes minutes the first time", r)
 	result := &reading{}
@@ -79,9 +81,9 @@ func read(readers, work string, r release) (*reading, error) {
 	return result, err
 }
 
-// fill runs one reader, and adds what it prints.
+// runReader runs one reader program and merges its JSON output into r.
 func (r *reading) fill(reader, work string, env []string) error {
-	sources, _ := filepath.Glob(filepath.Join(reader, "*.go")) // the pattern is valid
+	sources, _ := filepath.Glob(filepath.Join(reader, "*.go")) // cannot fail: the glob pattern is valid
 	out, err := goCommand(work, env, append([]string{"run", "-mod=mod", "-ldflags=-s -w"}, sources...)...)
 	if err != nil {
 		return err
@@ -89,7 +91,8 @@ func (r *reading) fill(reader, work string, env []string) error {
 	return json.Unmarshal(out, r)
 }
 
-// requirements returns the newest version of each module that the imported ones need. Their go.mod files list all.
+// requirements returns the highest required version of each dependency of readerModules. Their go.mod files also list
+// all indirect dependencies.
 func requirements(work string, r release) (map[string]string, error) {
 	required := map[string]string{}
 	for _, path := range imported {
@@ -107,7 +110,7 @@ func requirements(work string, r release) (map[string]string, error) {
 	return required, nil
 }
 
-// goMod returns the go.mod file of a module.
+// fetchGoMod downloads and parses the go.mod file of a module version.
 func goMod(work string, m module.Version) (*modfile.File, error) {
 	out, err := goCommand(work, nil, "list", "-m", "-json", m.String())
 	if err != nil {
@@ -128,14 +131,15 @@ func parseModule(name string) (*modfile.File, error) {
 	return modfile.ParseLax(name, text, nil)
 }
 
-// lowerCopy copies a module that asks for a newer Go than the one that runs, and makes the copy ask for this one. If
-// the module really needs the newer Go, the compiler says so. dir is "" if the module can be used as it is.
+// copyWithLowerGoVersion copies a module that requires a newer Go version than the running one, and lowers the
+// requirement in the copy. If the module really needs the newer version, compilation fails later. dir is "" if no copy
+// is needed.
 func lowerCopy(work string, m module.Version) (dir string, err error) {
 	file, err := goMod(work, m)
 	if err != nil || !tooNew(file) {
 		return "", err
 	}
-	// The go command fetches and verifies the archive, and then fails because of the version.
+	// The go command downloads and verifies the archive before it fails on the Go version, so the error can be ignored.
 	out, err := goCommand(work, nil, "mod", "download", "-json", m.String())
 	var l listed
 	if json.Unmarshal(out, &l) != nil || l.Zip == "" {
@@ -148,11 +152,11 @@ func lowerCopy(work string, m module.Version) (dir string, err error) {
 	if err := zip.Unzip(dir, m, l.Zip); err != nil {
 		return "", err
 	}
-	if err := os.Remove(filepath.Join(dir, "go.mod")); err != nil { // it is read-only
+	if err := os.Remove(filepath.Join(dir, "go.mod")); err != nil { // the extracted go.mod is read-only, so it cannot be overwritten
 		return "", err
 	}
 	lowered := &modfile.File{}
-	_ = lowered.AddModuleStmt(m.Path) // cannot fail
+	_ = lowered.AddModuleStmt(m.Path) // AddModuleStmt never returns an error
 	return dir, writeModule(dir, lowered)
 }
 
@@ -160,13 +164,13 @@ func tooNew(file *modfile.File) bool {
 	return file.Go != nil && version.Compare("go"+file.Go.Version, "go"+goVersion()) > 0
 }
 
-// goVersion is the version of Go that runs this command, as go.mod has it: 1.26.8.
+// goVersion returns the version of the running Go toolchain in go.mod format, such as 1.26.8.
 func goVersion() string {
 	v, _, _ := strings.Cut(strings.TrimPrefix(runtime.Version(), "go"), " ")
 	return v
 }
 
-// writeModule writes a go.mod file that asks for the Go that runs.
+// writeModule writes a go.mod file that requires the running Go version.
 func writeModule(dir string, file *modfile.File) error {
 	if err := file.AddGoStmt(goVersion()); err != nil {
 		return err
@@ -177,7 +181,7 @@ func writeModule(dir string, file *modfile.File) error {
 	return os.WriteFile(filepath.Join(dir, "go.mod"), modfile.Format(file.Syntax), 0o644)
 }
 
-// goCommand runs the go command in a folder, and returns its output even if it fails.
+// goCommand runs the go command in dir and returns its standard output, even if the command fails.
 func goCommand(dir string, env []string, args ...string) ([]byte, error) {
 	var complaints bytes.Buffer
 	c := exec.Command("go", args...)

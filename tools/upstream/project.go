@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// The files of ksim that this command reads and writes.
+// Paths of the ksim files that this command reads and writes.
 const (
 	readerFolder    = "tools/upstream/reader"
 	knownFile       = "tools/upstream/known.txt"
@@ -26,11 +26,12 @@ const (
 	kubeletFile     = "sim/node/kubelet/configfile/v1beta1/types.go"
 )
 
-// project is ksim's source.
+// project is a checkout of ksim's source tree.
 type project struct {
 	root  string
 	known *history
-	// Minor releases: that of the types in go.mod, and that of a scenario that names none.
+	// linkedMinor is the minor release of the API types in go.mod. defaultMinor is the release of scenarios that specify
+	// none.
 	linked, usual int
 }
 
@@ -52,7 +53,7 @@ func openProject(root string) (p *project, err error) {
 	return p, err
 }
 
-// number finds a number in a file.
+// findNumber returns the integer that the first group of pattern captures in a project file.
 func (p *project) number(file, pattern string) (int, error) {
 	text, err := os.ReadFile(p.path(file))
 	if err != nil {
@@ -65,10 +66,10 @@ func (p *project) number(file, pattern string) (int, error) {
 	return strconv.Atoi(string(found[1]))
 }
 
-// modules are the folders of k8s.io/api and k8s.io/apimachinery.
+// apiModuleDirs holds the directories of the k8s.io/api and k8s.io/apimachinery modules.
 type modules struct{ api, machinery string }
 
-// typesFolders returns where the versions of these modules are that ksim imports.
+// moduleDirs returns the directories of the k8s.io/api and k8s.io/apimachinery versions that ksim imports.
 func (p *project) typesFolders() (modules, error) {
 	out, err := goCommand(p.root, nil, "list", "-f", "{{.Module.Dir}}", "k8s.io/api/core/v1",
 		"k8s.io/apimachinery/pkg/apis/meta/v1")
@@ -76,7 +77,7 @@ func (p *project) typesFolders() (modules, error) {
 	return modules{api, machinery}, err
 }
 
-// update writes the generated files, and then the report.
+// update writes the generated files and then prints the report.
 func (p *project) update(out io.Writer, r release, found *reading, types modules, c checkouts) error {
 	files, err := p.generate(r, found, types)
 	if err != nil {
@@ -84,7 +85,7 @@ func (p *project) update(out io.Writer, r release, found *reading, types modules
 	}
 	var written []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if old, _ := os.ReadFile(p.path(name)); bytes.Equal(old, []byte(files[name])) { // one that is missing differs
+		if old, _ := os.ReadFile(p.path(name)); bytes.Equal(old, []byte(files[name])) { // a missing file reads as empty and so counts as changed
 			continue
 		}
 		if err := os.WriteFile(p.path(name), []byte(files[name]), 0o644); err != nil {
@@ -103,7 +104,7 @@ func (p *project) update(out io.Writer, r release, found *reading, types modules
 	return p.report(out, r, c)
 }
 
-// generate returns the contents of the generated files, by name.
+// generate returns the contents of the generated files, keyed by path.
 func (p *project) generate(r release, found *reading, types modules) (map[string]string, error) {
 	explained, err := definitions(os.DirFS(types.api))
 	if err != nil {
@@ -116,7 +117,7 @@ func (p *project) generate(r release, found *reading, types modules) (map[string
 	files := map[string]string{definitionsFile: explained, markersFile: marked}
 	if r.minor >= p.known.newest {
 		offered := commandFacts(found.Commands)
-		if found.Commands == "" { // what is known of kubectl stays
+		if found.Commands == "" { // kubectl could not be compiled, so keep its previously known facts
 			offered = p.known.of(r.minor)
 			maps.DeleteFunc(offered, func(name, _ string) bool {
 				return !strings.HasPrefix(name, "command ") && !strings.HasPrefix(name, "flag ")
@@ -131,7 +132,7 @@ func (p *project) generate(r release, found *reading, types modules) (map[string
 		}
 		files[kubeletFile], files[knownFile] = string(code), p.known.String()
 	}
-	if r.minor == p.usual && found.Commands != "" { // most people see this kubectl, and tests have recordings of it
+	if r.minor == p.usual && found.Commands != "" { // take help texts from the default release, which most users see and tests have recorded
 		files[usageFolder+"commands.txt"], files[usageFolder+"help.json"] = found.Commands, found.Help
 	}
 	files[usageFolder+"later.txt"] = p.known.later(p.usual, "flag")

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// decisions say what to do about the changes in each sort of facts.
+// reviewAdvice tells the maintainer what to do about changes in each category of facts.
 var decisions = []struct{ sort, advice string }{
 	{"kind", "Kinds and API versions. Is each served by default (sim/api/served.go)? Is it deprecated " +
 		"(sim/api/warnings)? Declare a kind that go.mod has no type for with untyped (sim/api/registry_rare.go)."},
@@ -28,7 +28,7 @@ var decisions = []struct{ sort, advice string }{
 		"(sim/shell/kubectl/flags.go)."},
 }
 
-// unpublished is what no library says.
+// manualChecks lists what must be updated by hand because no published library exposes it.
 var unpublished = []string{
 	releaseFile + ": NewestMinor, and a row of bundled (cmd/kubeadm/app/constants/constants.go)",
 	"sim/api/release*.go: facts that follow the gates of pkg/features/kube_features.go, defaults, flags of components",
@@ -44,7 +44,7 @@ func section(out io.Writer, title string, lines []string) {
 	fmt.Fprintf(out, "%s\n  %s\n\n", title, strings.Join(lines, "\n  "))
 }
 
-// report lists what a person must decide.
+// report prints the changes that a maintainer must review to support release r.
 func (p *project) report(out io.Writer, r release, c checkouts) error {
 	for _, d := range decisions {
 		section(out, d.advice, p.known.changes(d.sort, r.minor))
@@ -72,14 +72,15 @@ func (p *project) report(out io.Writer, r release, c checkouts) error {
 }
 
 var (
-	// models matches the comment with which a component names its sources, and the source of a release's fact.
+	// sourceCommentPattern matches comments that cite upstream sources: a component's "Models" paragraph, and the source
+	// note of a release-specific fact.
 	models = regexp.MustCompile(`(?m)^// Models .*(\n//.*)*|// K(@|:).*`)
-	// upstreamPath matches a file or folder of kubernetes/kubernetes, or of one of its libraries.
+	// upstreamPath matches the path of a file or directory in kubernetes/kubernetes or one of its libraries.
 	upstreamPath = regexp.MustCompile(`(?:^|[\s(:])((?:pkg|cmd|plugin|staging|tools|util)/[\w/.-]*\w)`)
 )
 
-// scan finds the lines in ksim that end a range of releases with a minor, and the upstream paths that its comments
-// name, each with the files that name it.
+// scanSources searches ksim's files. It returns the lines where a range of releases ends at the given minor release,
+// and the upstream paths that comments cite, each with the citing files.
 func scan(ksim fs.FS, minor int) (ranges []string, cited map[string][]string, err error) {
 	cited = map[string][]string{}
 	end := regexp.MustCompile(fmt.Sprintf(`(to|\.\.\.|…|and) v?1\.%d\b`, minor))
@@ -106,7 +107,7 @@ func scan(ksim fs.FS, minor int) (ranges []string, cited map[string][]string, er
 	return ranges, cited, err
 }
 
-// checkouts are folders with two releases of kubernetes/kubernetes; "": there are none.
+// checkouts holds the directories of two kubernetes/kubernetes checkouts to compare. Both are empty if none were given.
 type checkouts struct{ old, new string }
 
 func (c checkouts) check() error {
@@ -119,7 +120,7 @@ func (c checkouts) check() error {
 	return errors.Join(wrong...)
 }
 
-// compare reports whether a person must look at an upstream path, and why.
+// compare reports whether a maintainer must review an upstream path, and why.
 func (c checkouts) compare(name string) (verdict string, listed bool) {
 	if c.old == "" {
 		return "", true
@@ -134,12 +135,13 @@ func (c checkouts) compare(name string) (verdict string, listed bool) {
 	return " (changed)", !maps.Equal(before, now)
 }
 
-// contents returns the files at a path, except tests. The path may begin at the top of the checkout or of a library.
+// readUpstreamFiles returns the contents of all non-test files under a path. The path may be relative to the checkout's
+// root or to one of its staging libraries.
 func contents(checkout fs.FS, name string) map[string]string {
 	files := map[string]string{}
-	places, _ := fs.Glob(checkout, "staging/src/k8s.io/*/"+name) // the pattern is valid
+	places, _ := fs.Glob(checkout, "staging/src/k8s.io/*/"+name) // cannot fail: the glob pattern is valid
 	for _, place := range append(places, name) {
-		_ = fs.WalkDir(checkout, place, func(file string, _ fs.DirEntry, _ error) error { // most places do not exist
+		_ = fs.WalkDir(checkout, place, func(file string, _ fs.DirEntry, _ error) error { // ignore errors: most candidate paths do not exist
 			if text, err := fs.ReadFile(checkout, file); err == nil && !strings.HasSuffix(file, "_test.go") {
 				files[file] = string(text)
 			}

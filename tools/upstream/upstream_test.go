@@ -13,7 +13,7 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// folder writes files, given as name and text in turn, into a new folder.
+// tempDirWithFiles creates a temporary directory with the given files, passed as alternating names and contents.
 func folder(t *testing.T, files ...string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -32,7 +32,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// has checks that a text contains some parts, and lacks those that begin with "!".
+// assertContains checks that text contains each part. A part prefixed with "!" must not occur.
 func has(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
@@ -113,7 +113,7 @@ func TestANewReleaseIsWrittenDownAndItsChangesAreListed(t *testing.T) {
 	has(t, report, append(changes, "have changed\n  none")...)
 
 	known := file(knownFile)
-	report, _ = updated(t, root, types, release{37, 0}, checkouts{}) // the default release gives the help texts
+	report, _ = updated(t, root, types, release{37, 0}, checkouts{}) // only the default release provides the help texts
 	has(t, report, "help.json", "!new: ")
 	if file(knownFile) != known {
 		t.Error("an older release has changed the history")
@@ -175,7 +175,7 @@ func TestOnlyModulesOfANewerGoAreCopied(t *testing.T) {
 	}
 }
 
-// The files that are generated without compiling anything must fit go.mod and the default release.
+// The generated files that need no compilation must match go.mod and the default release.
 func TestTheListsOfLaterThingsAreUpToDate(t *testing.T) {
 	p, err := openProject("../..")
 	must(t, err)

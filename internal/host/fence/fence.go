@@ -1,11 +1,11 @@
-// Package fence runs ksim a second time, as a child process that may use only so much memory and processor time. What
-// strangers hand in is read and played there: whatever it does, it costs them their result, and nobody the computer.
+// Package fence re-executes ksim as a child process with memory and CPU time limits. Untrusted input is parsed and
+// simulated in the child, so a malicious file can only fail its own run and cannot exhaust the host.
 //
-// It leaves out which commands and files need that, and what is said of a child that was ended.
+// The caller decides which commands and files need limits, and how to report a terminated child.
 //
-// What always holds on Linux: the kernel ends a child that exceeds its limits, whatever it is doing (setrlimit(2)). On
-// other systems the child looks at itself, and the limit of processor time is one of real time. That can be too late:
-// on a busy machine a child once grew to 1.9 GB where 1 GiB was the limit.
+// On Linux, the kernel terminates a child that exceeds its limits, whatever the child is doing (setrlimit(2)). On other
+// systems the child monitors itself, and the CPU time limit is applied to wall-clock time. Self-monitoring can react
+// too late: on a busy machine, a child with a 1 GiB limit once grew to 1.9 GB.
 //
 // Start reading at Start.
 package fence
@@ -22,36 +22,39 @@ import (
 	"time"
 )
 
-// Limits are what a child may use.
+// Limits are the resource limits of a child process.
 type Limits struct {
-	Memory int64         // in bytes
-	Time   time.Duration // of processors; 0: as much as it wants
+	Memory int64         // memory limit in bytes
+	Time   time.Duration // CPU time limit; 0 means unlimited
 }
 
-// variable tells the child its limits. Whoever sets it to "off" wants no children.
+// limitsEnvVar is the environment variable that passes the limits to the child. Setting it to "off" disables child
+// processes.
 const variable = "KSIM_FENCE"
 
-// spoken is the file descriptor where a child finds standard error, if it shares it: what the runtime writes to its own
-// is no message for people.
+// stderrFD is the file descriptor on which a child inherits the parent's standard error. The child's descriptor 2 is
+// captured instead, because the Go runtime's crash output is not meant for users.
 const spoken = 3
 
-// The exit statuses of a child that has found itself to use too much. chosen: ksim has no other use for them.
+// Exit statuses of a child that detects by itself that it has exceeded a limit. The values are arbitrary; ksim does not
+// use them for anything else.
 const (
 	exitTime   = 98
 	exitMemory = 99
 )
 
-// Child is a process of this program within limits.
+// Child is a copy of this program that runs under resource limits.
 type Child struct {
 	*exec.Cmd
 	limits   Limits
-	complain beginning // what the runtime says when the child crashes
+	complain beginning // the start of the Go runtime's output if the child crashes
 }
 
-// Inside reports whether this process is a child, or wants none.
+// IsChildOrDisabled reports whether this process already runs under limits, or the user has disabled child processes.
 func Inside() bool { return os.Getenv(variable) != "" }
 
-// Enter is what a child does first: it finds its standard error, and takes its limits.
+// InitChild restores the child's standard error and applies its resource limits. A child must call it before doing
+// anything else.
 func Enter() {
 	var limits Limits
 	text, shares := strings.CutSuffix(os.Getenv(variable), "+")
@@ -63,10 +66,10 @@ func Enter() {
 	}
 }
 
-// Share gives a child the standard streams of this process.
+// InheritStdio connects a child to the standard streams of this process.
 func Share(c *exec.Cmd) {
 	c.Stdin, c.Stdout = os.Stdin, os.Stdout
-	if runtime.GOOS == "windows" { // it has no other descriptors for children
+	if runtime.GOOS == "windows" { // Windows cannot pass extra file descriptors to a child
 		c.Stderr = os.Stderr
 		return
 	}
@@ -74,7 +77,8 @@ func Share(c *exec.Cmd) {
 	c.Env[len(c.Env)-1] += "+"
 }
 
-// Start starts this program with other arguments, within limits. prepare may set the streams of the command before.
+// Start re-executes this program with the given arguments and limits. If prepare is not nil, it is called before the
+// start and may set the command's streams.
 func Start(args []string, limits Limits, prepare func(*exec.Cmd)) (*Child, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -91,16 +95,16 @@ func Start(args []string, limits Limits, prepare func(*exec.Cmd)) (*Child, error
 	return c, c.Cmd.Start()
 }
 
-// refused matches what the runtime says when the kernel gives it no more memory.
+// outOfMemoryPattern matches the Go runtime's crash messages for a failed memory allocation.
 var refused = regexp.MustCompile("out of memory|cannot allocate memory|pthread_create failed")
 
-// Wait waits until the child has ended. An OverError says that it has used too much, another error that it has crashed.
-// Otherwise Status is the caller's to judge.
+// Wait waits for the child to exit. It returns a *LimitError if the child exceeded a limit, and another error if it
+// crashed. If the result is nil, the caller must check Status.
 func (c *Child) Wait() error {
-	_ = c.Cmd.Wait() // its state says the same
+	_ = c.Cmd.Wait() // ProcessState carries the same information as this error
 	said, status := string(c.complain), c.Status()
 	killed := status == 128+int(syscall.SIGKILL)
-	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime() // the kernel counts a little more
+	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime() // slightly less than the CPU time that the kernel checks against the limit
 	switch {
 	case status == exitMemory, refused.MatchString(said):
 		return &OverError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}
@@ -110,13 +114,14 @@ func (c *Child) Wait() error {
 		return &OverError{"a deeper stack than there is"}
 	case said != "":
 		return errors.New(said)
-	case killed: // mostly by a system that has no memory left
+	case killed: // usually by the system's OOM killer
 		return errors.New("killed from outside")
 	}
 	return nil
 }
 
-// Status returns the exit status of a child that has ended, as a shell has it: 128 and its number for a signal.
+// Status returns the exit status of a terminated child. As in a shell, death by a signal is reported as 128 plus the
+// signal number.
 func (c *Child) Status() int {
 	if status, known := c.ProcessState.Sys().(syscall.WaitStatus); known && status.Signaled() {
 		return 128 + int(status.Signal())
@@ -124,12 +129,13 @@ func (c *Child) Status() int {
 	return c.ProcessState.ExitCode()
 }
 
-// OverError says what a child has used that was too much: more than 1024 MiB of memory.
+// LimitError reports the limit that a child exceeded, for example "more than 1024 MiB of memory".
 type OverError struct{ What string }
 
 func (e *OverError) Error() string { return "it needs " + e.What }
 
-// beginning keeps the beginning of what is written, which names the cause of a crash.
+// prefixBuffer is a writer that keeps only the first 16 KiB of its input, which is where a crash report names its
+// cause.
 type beginning []byte
 
 func (t *beginning) Write(b []byte) (int, error) {

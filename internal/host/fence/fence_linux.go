@@ -8,10 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// confine has the kernel refuse this process more than its limits. Memory that Go has taken and not used yet counts.
+// applyLimits asks the kernel to enforce the limits on this process. Memory that Go has reserved but not yet used
+// counts toward the limit.
 func confine(limits Limits) {
 	set := func(resource int, most int64) {
-		// If the kernel will not, nothing else helps.
+		// There is no fallback if the kernel rejects the limit, so the error is ignored.
 		_ = unix.Setrlimit(resource, &unix.Rlimit{Cur: uint64(most), Max: uint64(most)})
 	}
 	set(unix.RLIMIT_DATA, limits.Memory)
@@ -20,10 +21,10 @@ func confine(limits Limits) {
 	}
 }
 
-// bind has a child end with this process, however that ends.
+// killOnParentExit makes the kernel kill the child when this process exits for any reason.
 func bind(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
 
-// Installed returns how much memory this machine has; 0 if it is not known.
+// TotalMemory returns the host's physical memory in bytes, or 0 if it is unknown.
 func Installed() int64 {
 	var info unix.Sysinfo_t
 	if unix.Sysinfo(&info) != nil {

@@ -9,14 +9,15 @@ import (
 	"time"
 )
 
-// confine has this process look at itself, and end when it has too much memory, has run for too long, or is an orphan.
+// applyLimits makes this process monitor itself and exit if it uses too much memory, runs for too long, or loses its
+// parent.
 func confine(limits Limits) {
 	if limits.Time > 0 {
 		time.AfterFunc(limits.Time, func() { os.Exit(exitTime) })
 	}
 	go func() {
 		held := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-		for range time.Tick(50 * time.Millisecond) { // chosen: memory can grow by 100 MiB meanwhile
+		for range time.Tick(50 * time.Millisecond) { // A heuristic: memory can grow by 100 MiB between two checks.
 			metrics.Read(held)
 			if held[0].Value.Uint64()-held[1].Value.Uint64() > uint64(limits.Memory) ||
 				os.Getppid() == 1 {
@@ -28,5 +29,5 @@ func confine(limits Limits) {
 
 func bind(*exec.Cmd) {}
 
-// Installed returns 0: how much memory there is is not known.
+// TotalMemory returns 0, because the host's memory size is unknown on this platform.
 func Installed() int64 { return 0 }

@@ -13,7 +13,7 @@ import (
 	"ksim/internal/thorough"
 )
 
-// TestMain is what a child does: one thing that its first argument names.
+// TestMain runs the tests or, in a child process, performs the behavior named by the first argument.
 func TestMain(m *testing.M) {
 	if !Inside() {
 		os.Exit(m.Run())
@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// nest calls itself until the stack is too large.
+// overflowStack recurses until the stack overflows.
 func nest(n int) int {
 	if n == 1<<40 {
 		return 0

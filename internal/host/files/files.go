@@ -1,10 +1,10 @@
-// Package files reads files, folders and archives as strangers hand them in: packed with gzip or not, in UTF-8 or
-// UTF-16. Of an etcd snapshot it reads the Kubernetes objects. And it writes files.
+// Package files reads untrusted files, directories and archives, optionally gzip-compressed and encoded in UTF-8 or
+// UTF-16. It extracts the Kubernetes objects from etcd snapshots. It also writes files safely.
 //
-// What always holds: a small file costs little. Nothing is read beyond a limit, and a packed file that unpacks to far
-// more than a text would is refused after a few MiB. A file is written as a whole, or what was there before stays.
+// A small file is always cheap to read: every read has a size limit, and a compressed file that expands far more than
+// text would is rejected after a few MiB. A file is either written completely or keeps its previous content.
 //
-// Start reading at Read and at Replace.
+// Start reading at Read and Replace.
 package files
 
 import (
@@ -30,8 +30,8 @@ import (
 	"ksim/sim/raft/dbfile"
 )
 
-// Replace writes a file. If that fails, for example because the disk is full, an older file of that name stays as it
-// was.
+// Replace writes text to the file at path. If writing fails, for example because the disk is full, an existing file is
+// left unchanged.
 func Replace(path string, text []byte) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
@@ -39,27 +39,28 @@ func Replace(path string, text []byte) error {
 	mode := fs.FileMode(0o644)
 	if info, err := os.Stat(path); err == nil {
 		mode = info.Mode().Perm()
-		if !info.Mode().IsRegular() { // a pipe or a device
+		if !info.Mode().IsRegular() { // a pipe or device cannot be replaced by a rename
 			return os.WriteFile(path, text, mode)
 		}
 		old, err := os.OpenFile(path, os.O_WRONLY, 0)
-		if err != nil { // it may not be written
+		if err != nil { // the file is not writable
 			return err
 		}
-		_ = old.Close() // nothing was written
+		_ = old.Close() // nothing was written, so a close error does not matter
 	}
 	part := fmt.Sprintf("%s.%d.part", path, os.Getpid())
 	err := create(part, text, mode)
 	if err == nil {
 		err = os.Rename(part, path)
 	}
-	if errors.Is(err, fs.ErrPermission) { // the file may be written, but its folder may not
+	if errors.Is(err, fs.ErrPermission) { // the file is writable, but its directory is not
 		return os.WriteFile(path, text, mode)
 	}
 	return err
 }
 
-// New writes a file that does not exist yet; otherwise the error is fs.ErrExist. If writing fails, no file is left.
+// WriteNew writes a new file, and returns fs.ErrExist if the file already exists. If writing fails, the partial file is
+// removed.
 func New(path string, text []byte) error { return create(path, text, 0o644) }
 
 func create(path string, text []byte, mode fs.FileMode) error {
@@ -69,12 +70,12 @@ func create(path string, text []byte, mode fs.FileMode) error {
 	}
 	_, err = file.Write(text)
 	if err = errors.Join(err, file.Close()); err != nil {
-		_ = os.Remove(path) // a part of a file is of no use
+		_ = os.Remove(path) // do not leave a partial file behind
 	}
 	return err
 }
 
-// Reason returns an error of a file without the path, which the message around it has already.
+// Reason returns the text of a file error without the path, for use in messages that already name the file.
 func Reason(err error) string {
 	var path *fs.PathError
 	if errors.As(err, &path) {
@@ -83,8 +84,8 @@ func Reason(err error) string {
 	return fmt.Sprint(err)
 }
 
-// Edit has the user change a text in their own editor, on this terminal: the one that KUBE_EDITOR or EDITOR names, else
-// the program that they asked for, else vi. The file has the extension of the name.
+// Edit opens text in the user's editor on this terminal and returns the result. It uses KUBE_EDITOR, EDITOR, program or
+// vi, in that order of preference. The temporary file has the same extension as name.
 func Edit(program, name, text string) (string, error) {
 	file, err := os.CreateTemp("", "ksim-*-"+filepath.Base(name))
 	if err != nil {
@@ -111,25 +112,26 @@ func Edit(program, name, text string) (string, error) {
 }
 
 const (
-	// Most is how many bytes are read of a file, once it is unpacked.
+	// MaxFileSize is the size limit for one file after decompression, in bytes.
 	Most = source.MaxBeside
-	// MostInAll is how many bytes are read of the files of a folder or an archive; chosen: support bundles of large
-	// clusters have less in YAML and JSON.
+	// MaxTotalSize is the limit on the combined size of the files read from a directory or archive, in bytes. A
+	// heuristic: support bundles of large clusters contain less YAML and JSON than this.
 	MostInAll = 1 << 30
-	// MostOfSnapshot is the size of the largest etcd snapshot that is read: the largest quota that etcd's documentation
+	// MaxSnapshotSize is the size limit for an etcd snapshot. It equals the largest quota that etcd's documentation
 	// suggests. Most of such a file is history and free pages, which are not kept in memory.
 	MostOfSnapshot = 8 << 30
-	// Ratio is how many times larger than the packed file a text may be. chosen: names and UIDs differ, so the objects of
-	// a cluster stay below 100; gzip can pack a thousand equal bytes into one.
+	// MaxCompressionRatio is the highest accepted ratio of decompressed to compressed size. A heuristic: cluster dumps
+	// stay below 100 because names and UIDs differ, whereas gzip compresses repeated bytes by a factor of about 1000.
 	Ratio = 250
-	// unsuspected is how many bytes may be unpacked whatever the ratio. chosen: they cost nothing.
+	// ratioCheckThreshold is how many bytes may be decompressed before the compression ratio is checked. A heuristic:
+	// this much data is cheap to process.
 	unsuspected = 4 << 20
 )
 
-// Read reads a file, or the Kubernetes objects in the files of a folder, up to a limit in bytes. Its error says what is
-// wrong, without the path.
+// Read reads a file of at most maxBytes, or the Kubernetes objects in the files of a directory. Its errors do not
+// include the path.
 func Read(file string, most int64) ([]byte, error) {
-	if file == "/dev/stdin" || strings.HasPrefix(file, "/dev/fd/") { // others that are not ordinary may never end
+	if file == "/dev/stdin" || strings.HasPrefix(file, "/dev/fd/") { // other irregular files are rejected because they might never reach EOF
 		from, err := os.Open(file)
 		if err != nil {
 			return nil, err
@@ -144,7 +146,7 @@ func Read(file string, most int64) ([]byte, error) {
 	return In(os.DirFS(filepath.Dir(file)), filepath.Base(file), most)
 }
 
-// In is Read for a file in a folder.
+// ReadFS is like Read, but reads the named file or directory from an fs.FS.
 func In(folder fs.FS, name string, most int64) ([]byte, error) {
 	info, err := fs.Stat(folder, name)
 	if err != nil {
@@ -177,14 +179,14 @@ func tooLong(size, most int64) error {
 	return fmt.Errorf("the file has %d bytes; at most %d are read", size, most)
 }
 
-// archives are formats that are not read, by how their files begin.
+// unsupportedArchives maps the magic bytes of unsupported archive formats to their names.
 var archives = map[string]string{"PK\x03\x04": "zip", "\xfd7zXZ": "xz", "BZh": "bzip2", "\x28\xb5\x2f\xfd": "zstd"}
 
-// Text reads a text up to a limit in bytes. gzip may have packed it; of an archive of tar it reads the files with
-// Kubernetes objects, and of an etcd snapshot its objects.
+// ReadText reads at most maxBytes of text, decompressing gzip if necessary. For a tar archive it returns the files that
+// contain Kubernetes objects, and for an etcd snapshot it returns the stored objects.
 func Text(from io.Reader, most int64) ([]byte, error) {
 	text := bufio.NewReader(from)
-	if begin, _ := text.Peek(2); string(begin) == "\x1f\x8b" { // of gzip
+	if begin, _ := text.Peek(2); string(begin) == "\x1f\x8b" { // the gzip magic number
 		packed := &counter{Reader: text}
 		inside, err := gzip.NewReader(packed)
 		if err != nil {
@@ -192,11 +194,11 @@ func Text(from io.Reader, most int64) ([]byte, error) {
 		}
 		text = bufio.NewReader(&counter{Reader: inside, packed: packed})
 	}
-	begin, _ := text.Peek(262) // all there is of a shorter text
+	begin, _ := text.Peek(262) // Peek returns fewer bytes if the input is shorter
 	if bytes.HasSuffix(begin, []byte("ustar")) {
 		return archive(text)
 	}
-	for magic, name := range archives { // any order: a file begins in one way
+	for magic, name := range archives { // any order: at most one magic number can match
 		if bytes.HasPrefix(begin, []byte(magic)) {
 			return nil, fmt.Errorf("packed with %s; unpack it first", name)
 		}
@@ -208,14 +210,14 @@ func Text(from io.Reader, most int64) ([]byte, error) {
 	if file := bytes.NewReader(data); dbfile.Is(file) {
 		return fromSnapshot(file, file.Size(), most)
 	}
-	// PowerShell writes the output of commands to files in UTF-16.
+	// PowerShell writes redirected command output in UTF-16.
 	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
 		return unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(data)
 	}
 	return data, nil
 }
 
-// upTo reads all of a text that is not too long.
+// readLimited reads all input, and returns an error if it is longer than maxBytes.
 func upTo(text io.Reader, most int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(text, most+1))
 	if err == nil && int64(len(data)) > most {
@@ -224,11 +226,12 @@ func upTo(text io.Reader, most int64) ([]byte, error) {
 	return data, err
 }
 
-// counter counts what is read. It stops where that is far more than a text unpacks to.
+// countingReader counts the bytes read, and fails once the decompressed size exceeds MaxCompressionRatio times the
+// compressed size.
 type counter struct {
 	io.Reader
 	read   int64
-	packed *counter // nil: it was not packed
+	packed *counter // counts the compressed input; nil if this reader does not decompress
 }
 
 func (c *counter) Read(b []byte) (int, error) {
@@ -240,7 +243,7 @@ func (c *counter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// gathering collects the Kubernetes objects of several files.
+// objectCollector collects the Kubernetes objects from several files.
 type gathering struct {
 	dump.Folder
 	read int64
@@ -262,7 +265,7 @@ func (g *gathering) add(name string, from io.Reader) error {
 	return nil
 }
 
-// archive reads the Kubernetes objects in the files of an archive.
+// readTar reads the Kubernetes objects in the files of a tar archive.
 func archive(text io.Reader) ([]byte, error) {
 	var all gathering
 	files := tar.NewReader(text)
@@ -283,14 +286,14 @@ func archive(text io.Reader) ([]byte, error) {
 	}
 }
 
-// objects reads the Kubernetes objects in the files of a folder.
+// readDirectory reads the Kubernetes objects in the files of a directory tree.
 func objects(from fs.FS) ([]byte, error) {
 	var all gathering
 	err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() || !all.Wants(name) {
 			return err
 		}
-		if info, err := entry.Info(); err == nil && info.Size() > Most { // a file with holes has hardly anything on the disk
+		if info, err := entry.Info(); err == nil && info.Size() > Most { // a sparse file can be huge while using almost no disk space
 			return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLong(info.Size(), Most))
 		}
 		file, err := from.Open(name)

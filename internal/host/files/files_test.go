@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// limited lets this process write files of so many bytes at most, as on a full disk.
+// limitFileSize limits the size of the files that this process can write, to simulate a full disk.
 func limited(t *testing.T, size uint64) {
 	var before syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_FSIZE, &before))

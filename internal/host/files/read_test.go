@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestUnpacked: support bundles are archives, and PowerShell writes UTF-16.
+// TestTextDecodesArchivesAndUTF16 covers support bundles, which are archives, and PowerShell output, which is UTF-16.
 func TestUnpacked(t *testing.T) {
 	const node = "kind: Node\nmetadata: {uid: a}\n"
 	var packed bytes.Buffer
@@ -43,7 +43,7 @@ func TestUnpacked(t *testing.T) {
 	assert.EqualError(t, err, "packed with zip; unpack it first")
 }
 
-// gzipped packs a text that is repeated that many times.
+// gzipped returns the gzip compression of text repeated the given number of times.
 func gzipped(t *testing.T, text string, times int) []byte {
 	t.Helper()
 	var packed bytes.Buffer
@@ -57,7 +57,7 @@ func gzipped(t *testing.T, text string, times int) []byte {
 	return packed.Bytes()
 }
 
-// costs runs something and returns how many bytes it has taken, in all.
+// allocatedBytes calls run and returns the total number of bytes that it allocated.
 func costs(run func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -66,7 +66,8 @@ func costs(run func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// TestSmallFilesCostLittle: what is packed, or has holes, can be far larger than it looks.
+// TestOversizedFilesAreRejectedCheaply covers compressed and sparse files, which can be far larger than their size on
+// disk.
 func TestSmallFilesCostLittle(t *testing.T) {
 	dir := t.TempDir()
 	holes := filepath.Join(dir, "holes")

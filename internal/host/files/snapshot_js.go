@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// fromSnapshot keeps the code that reads snapshots out of the browser engine.
+// fromSnapshot always fails in the browser build, which omits the snapshot reader.
 func fromSnapshot(io.ReaderAt, int64, int64) ([]byte, error) {
 	return nil, errors.New("etcd snapshots cannot be read in a browser")
 }

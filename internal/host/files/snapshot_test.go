@@ -26,7 +26,7 @@ import (
 	"ksim/sim/raft/dbfile"
 )
 
-// snapshotOf returns a snapshot with these keys and values, which take turns.
+// snapshotOf returns an etcd snapshot built from alternating keys and values.
 func snapshotOf(pairs ...string) []byte {
 	return dbfile.Write(raft.NewDatabase(sim.New(1), "3.6.5", func(yield func(string, []byte) bool) {
 		for pair := range slices.Chunk(pairs, 2) {

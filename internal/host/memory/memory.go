@@ -1,17 +1,16 @@
-// Package memory decides when Go's garbage collector runs: as seldom as a budget of memory allows.
+// Package memory schedules Go's garbage collector to run as rarely as a memory budget allows.
 //
-// A run allocates steadily and keeps little of it. Left to a fixed percentage (GOGC), a small run is collected for
-// nothing and a large one grows to twice what is alive. And a collection beside the simulation costs twice what one
-// between two events costs: the simulation then pays for barriers and has to help.
+// A simulation allocates steadily and retains little. With a fixed GOGC percentage, a small run is collected needlessly
+// and a large one grows to twice its live heap. A concurrent collection also costs twice as much as one between two
+// events, because the simulation then pays for write barriers and GC assists.
 //
-// What always holds: whoever has set GOGC or GOMEMLIMIT is left alone; what is alive decides, so a run that needs more
-// than the budget is slower, never ended.
+// The package never overrides a user's GOGC or GOMEMLIMIT. The collection threshold grows with the live heap, so a run
+// that needs more than the budget slows down but is never terminated.
 //
-// It does nothing unless the program has called Enable, which importing package tuned does.
+// The package does nothing until Enable is called, which importing package tuned does. Code that runs simulations must
+// call CollectIfNeeded periodically, from any goroutine.
 //
-// It is driven by Look, which whoever runs simulations calls now and again, from any goroutine.
-//
-// Start reading at Keeper.
+// Start reading at GCTuner.
 package memory
 
 import (
@@ -24,13 +23,14 @@ import (
 )
 
 const (
-	// Budget is what the heap may grow to before it is collected, in bytes. With what the runtime and the program need
-	// besides (spans half used, tables, code: some two fifths), 500 nodes with 10,000 pods stay below 600 MiB.
+	// Budget is the heap size in bytes at which garbage is collected. Including the overhead of the runtime and the
+	// program (partly used spans, tables and code, about 40%), a run with 500 nodes and 10,000 pods stays below 600 MiB.
 	Budget = 424 << 20
-	// Small is the budget of somebody who sits before a run for hours and goes back in it. What little is alive then is
-	// collected in a few milliseconds, and memory that serves again costs less than new memory.
+	// InteractiveBudget is the heap budget for interactive sessions, which can last for hours and be rewound. Their small
+	// live heap is collected in a few milliseconds, and reusing memory is cheaper than touching new pages.
 	Small = 128 << 20
-	// leastGrowth, in percent of what is alive, bounds the work of collecting a heap near the budget or beyond.
+	// minGrowthPercent is how much the heap may always grow between collections, as a percentage of the live heap. It
+	// bounds the GC cost for a heap that is near or over the budget.
 	leastGrowth = 40
 	heapObjects = "/memory/classes/heap/objects:bytes"
 )
@@ -38,39 +38,42 @@ const (
 // enabled is set by Enable, before main starts.
 var enabled bool
 
-// Enable lets this package tune the garbage collector of the process, unless the user has set GOGC or GOMEMLIMIT. It
-// must be called during initialization.
+// Enable lets this package tune the process's garbage collector, unless the user has set GOGC or GOMEMLIMIT. It must be
+// called during initialization.
 func Enable() {
 	enabled = os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == ""
 	if enabled {
-		// At start, a program builds tables that it keeps, so collecting then is wasted work. Keep decides later on.
+		// Startup mostly builds long-lived tables, so collecting then is wasted work. NewGCTuner overrides this setting
+		// later.
 		debug.SetGCPercent(400)
 	}
 }
 
-// Keeper holds a process to the budget. The zero Keeper leaves everything to the runtime.
+// GCTuner keeps the process's heap within a budget. The zero GCTuner leaves garbage collection to the runtime.
 type Keeper struct {
 	lock   sync.Mutex
 	budget uint64
-	limit  uint64 // collect when the heap is this large; 0: never
+	limit  uint64 // the heap size that triggers a collection; 0 means never
 }
 
-// Keep begins to hold the process to a budget in bytes. Without Enable, the Keeper does nothing.
+// NewGCTuner returns a GCTuner for a heap budget in bytes. The GCTuner does nothing unless Enable was called.
 func Keep(budget int) *Keeper {
 	k := &Keeper{budget: uint64(budget)}
 	if enabled {
-		k.allow(4 << 20) // the least that the runtime takes for a heap
+		k.allow(4 << 20) // the runtime's minimum heap size
 	}
 	return k
 }
 
-// Look collects if it is time to. It costs about a microsecond; while one caller collects the others go on.
+// CollectIfNeeded runs the garbage collector if the heap has reached its limit. The check takes about a microsecond.
+// Other callers do not wait while one caller collects.
 func (k *Keeper) Look() { k.collect(1) }
 
-// Ended collects what ended runs leave behind, if it is much: their reports then need no new memory.
+// CollectAfterRun runs the garbage collector if the heap has reached half its limit, so that reports can reuse the
+// memory of finished runs.
 func (k *Keeper) Ended() { k.collect(2) }
 
-// collect collects if the heap has reached that part of the limit.
+// collect runs the garbage collector if the heap has reached limit/divisor.
 func (k *Keeper) collect(part uint64) {
 	if !k.lock.TryLock() {
 		return
@@ -83,8 +86,9 @@ func (k *Keeper) collect(part uint64) {
 	k.allow(heap())
 }
 
-// allow sets how large a heap of which so much is alive may become. The runtime itself collects only well beyond: when
-// nobody looks. Its percentage is of what is alive then, which can be far more than now, so a limit stands beside it.
+// setLimit sets the collection threshold for the given live heap size. The runtime's own trigger is set well above it,
+// as a fallback in case CollectIfNeeded is not called. That trigger is a percentage of the future live heap, which may
+// be much larger, so a memory limit is set as well.
 func (k *Keeper) allow(live uint64) {
 	k.limit = limit(k.budget, live)
 	debug.SetMemoryLimit(int64(min(k.limit*2, math.MaxInt64)))

@@ -18,7 +18,7 @@ import (
 	"ksim/simtest"
 )
 
-// apiClient returns an HTTP client with the certificate of a cluster's kubeconfig, and the URL of its server.
+// apiClient returns an HTTP client that uses the certificate in the cluster's kubeconfig, and the API server's URL.
 func apiClient(t *testing.T, c *simtest.Cluster) (*http.Client, string) {
 	t.Helper()
 	text, err := os.ReadFile(c.Kubeconfig)
@@ -41,7 +41,8 @@ func apiClient(t *testing.T, c *simtest.Cluster) (*http.Client, string) {
 	return &http.Client{Transport: transport}, config.Clusters[0].Cluster.Server
 }
 
-// The requests of testdata/api.txt are sent in order, and their answers are compared with those that the file expects.
+// TestAPIResponsesMatchRealServer sends the requests in testdata/api.txt in order, and compares the responses with the
+// expectations in that file.
 func TestTheAPIAnswersAsARealServer(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Speed: simtest.OnDemand})
 	client, server := apiClient(t, c)
@@ -69,8 +70,8 @@ func TestTheAPIAnswersAsARealServer(t *testing.T) {
 	}
 }
 
-// ask sends "URL | Header: value | body", and waits for the headers. The function that it returns waits for the body,
-// and returns it after the status and some headers.
+// sendRequest sends a request written as "URL | Header: value | body" and waits for the response headers. The returned
+// function waits for the body, and returns the status, selected headers and the body as one string.
 func ask(t *testing.T, client *http.Client, method, request string) func() string {
 	t.Helper()
 	parts := strings.Split(request, " | ")

@@ -15,13 +15,14 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// client is the least that speaks to an API server: HTTP with the certificates of a kubeconfig.
+// client is a minimal API server client: plain HTTP requests with the certificates from a kubeconfig.
 type client struct {
 	url       string
 	transport *http.Transport
 }
 
-// dial returns a client for a context of a kubeconfig. It has one connection, which it makes when it needs it.
+// dial returns a client for the named kubeconfig context. The client uses a single connection, which it opens on
+// demand.
 func dial(t *testing.T, kubeconfig, name string) *client {
 	t.Helper()
 	var config struct {
@@ -56,7 +57,7 @@ func dial(t *testing.T, kubeconfig, name string) *client {
 	return nil
 }
 
-// open sends a request, and returns the body of the answer if its status is a success.
+// open sends a request and returns the response body, or an error if the status is not 2xx.
 func (c *client) open(ctx context.Context, method, path, body string) (io.ReadCloser, error) {
 	request, err := http.NewRequestWithContext(ctx, method, c.url+path, strings.NewReader(body))
 	if err != nil {
@@ -73,13 +74,13 @@ func (c *client) open(ctx context.Context, method, path, body string) (io.ReadCl
 	}
 	if answer.StatusCode >= 300 {
 		defer answer.Body.Close()
-		text, _ := io.ReadAll(answer.Body) // the status says enough
+		text, _ := io.ReadAll(answer.Body) // the status alone is enough if the body cannot be read
 		return nil, fmt.Errorf("%s: %s", answer.Status, text)
 	}
 	return answer.Body, nil
 }
 
-// do sends a request, and reads the whole answer.
+// do sends a request and returns the whole response body.
 func (c *client) do(ctx context.Context, method, path, body string) (string, error) {
 	answer, err := c.open(ctx, method, path, body)
 	if err != nil {
@@ -90,7 +91,7 @@ func (c *client) do(ctx context.Context, method, path, body string) (string, err
 	return string(text), err
 }
 
-// must is do for a request that has to succeed.
+// mustDo is like do, but fails the test on an error.
 func (c *client) must(t *testing.T, method, path, body string) string {
 	t.Helper()
 	text, err := c.do(t.Context(), method, path, body)

@@ -15,26 +15,26 @@ import (
 	"ksim/sim/hardware"
 )
 
-// connection is a real connection, beneath its TLS.
+// connection is a real client's TCP connection, below the TLS layer.
 type connection struct {
 	net.Conn
 	server *Server
 	number int
 
-	// Only the goroutine of the session uses these.
-	run  *session.Run // the run in which the connection was opened
-	lost bool         // the simulation does not know it any more
+	// These fields are accessed only from the session's goroutine.
+	run  *session.Run // the simulation run in which the connection was opened
+	lost bool         // the simulated connection no longer exists
 
 	lock     sync.Mutex
-	changed  *sync.Cond // held or closed has
-	held     bool       // nothing is written, not even the answer to a ping
+	changed  *sync.Cond // signaled when paused or closed changes
+	held     bool       // blocks all writes, including replies to pings
 	closed   bool
 	calls    map[int]*call
 	lastCall int
-	header   gateway.Header // the header of the last call
+	header   gateway.Header // the previous call's header, reused if the next one is equal
 }
 
-// connect has the simulation dial for a client. The client gets no byte until that has succeeded.
+// connect asks the simulation to dial on behalf of a real client. The client receives no data until the dial succeeds.
 func (s *Server) connect(p *Port, socket *net.TCPConn) {
 	c := &connection{Conn: socket, server: s, calls: map[int]*call{}}
 	c.changed = sync.NewCond(&c.lock)
@@ -45,7 +45,7 @@ func (s *Server) connect(p *Port, socket *net.TCPConn) {
 	s.send(c, &gateway.Message{Does: gateway.Connect, API: p.API, Address: p.Address})
 }
 
-// hold makes the connection silent, or lets it go on.
+// setPaused blocks or unblocks writes to the connection.
 func (c *connection) hold(silent bool) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
@@ -64,7 +64,8 @@ func (c *connection) Write(data []byte) (int, error) {
 	return c.Conn.Write(data)
 }
 
-// Read notices that the client has gone, even if a writer is held and the HTTP server waits for that.
+// Read closes a paused connection when the client disconnects. Otherwise the HTTP server would keep waiting for the
+// blocked writer.
 func (c *connection) Read(data []byte) (int, error) {
 	n, err := c.Conn.Read(data)
 	var timeout net.Error
@@ -73,20 +74,20 @@ func (c *connection) Read(data []byte) (int, error) {
 		held := c.held
 		c.lock.Unlock()
 		if held {
-			_ = c.Close() // it is gone already
+			_ = c.Close() // the client has already disconnected
 		}
 	}
 	return n, err
 }
 
-// Close closes the real connection and the simulated one.
+// Close closes both the real and the simulated connection.
 func (c *connection) Close() error {
-	err := c.Conn.Close() // first, so that the client hears nothing of single calls
+	err := c.Conn.Close() // close the socket first, so that the client sees no errors for individual calls
 	c.lock.Lock()
 	was := c.closed
 	c.closed = true
 	c.changed.Broadcast()
-	for _, call := range c.calls { // any order: they are independent
+	for _, call := range c.calls { // any order: each call is ended independently
 		call.parts.put(part{end: true, err: net.ErrClosed})
 	}
 	c.lock.Unlock()
@@ -101,33 +102,33 @@ func (c *connection) Close() error {
 	return err
 }
 
-// reset ends the connection so that the client reads "connection reset by peer".
+// reset aborts the connection so that the client sees "connection reset by peer".
 func (c *connection) reset() {
-	_ = c.Conn.(*net.TCPConn).SetLinger(0) // if it is closed already, so much the better
+	_ = c.Conn.(*net.TCPConn).SetLinger(0) // fails only if the socket is already closed
 	_ = c.Close()
 }
 
-// call is a request whose answer is on its way from the simulation to the client.
+// call is an in-flight request whose response is relayed from the simulation to the client.
 type call struct {
 	number int
 	parts  *mailbox[part]
-	unsent atomic.Int64 // bytes
+	unsent atomic.Int64 // bytes queued but not yet written to the client
 }
 
-// part is a piece of an answer: its head, data, or its end.
+// responsePart is one piece of a response: its status and header, a chunk of data, or its end.
 type part struct {
 	status int
-	header gateway.Header // or the trailer
+	header gateway.Header // the response header, or the trailer if end is set
 	data   []byte
 	end    bool
 	err    error
 }
 
-// begin makes a call, and sends its request.
+// startCall registers a new call and sends its request to the simulation.
 func (c *connection) begin(m *gateway.Message) *call {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	if maps.EqualFunc(m.Header, c.header, slices.Equal) { // the recording then keeps one copy
+	if maps.EqualFunc(m.Header, c.header, slices.Equal) { // share the map so that the recording stores only one copy
 		m.Header = c.header
 	}
 	c.header = m.Header
@@ -146,7 +147,7 @@ func (c *connection) forget(old *call) {
 	delete(c.calls, old.number)
 }
 
-// peer is the server as the simulation sees it.
+// peer is the Server's callback interface for the simulation, which uses it to deliver responses and connection events.
 type peer Server
 
 func (p *peer) Connected(number int, err error) {
@@ -158,8 +159,8 @@ func (p *peer) Connected(number int, err error) {
 	}
 }
 
-// lastWords is how long a connection stays after the simulated one has ended, so that the answers before its end are
-// written. chosen: far more than a write to the loopback takes, and less than a person notices.
+// closeDelay is how long a real connection stays open after the simulated one ends, so that pending responses can be
+// written. A heuristic: much longer than a loopback write, but too short for a person to notice.
 const lastWords = 50 * time.Millisecond
 
 func (p *peer) Lost(number int, err error) {
@@ -170,7 +171,7 @@ func (p *peer) Lost(number int, err error) {
 	c.lost = true
 	end := c.reset
 	if errors.Is(err, hardware.ErrClosed) {
-		end = func() { _ = c.Close() } // the client learns of it by itself
+		end = func() { _ = c.Close() } // an orderly close; the client sees EOF
 	}
 	time.AfterFunc(lastWords, end)
 }
@@ -185,8 +186,8 @@ func (p *peer) End(connection, call int, trailer gateway.Header, err error) {
 	p.tell(connection, call, part{end: true, header: trailer, err: err})
 }
 
-// mostUnsent is how much of a stream may wait for a client that does not read. Then the stream breaks off, as the API
-// server ends a watch that is too slow. chosen: more than a list of 20,000 pods.
+// maxUnsentBytes is how much of a stream is buffered for a client that does not read. Beyond that the stream is
+// aborted, just as the API server ends a watch that is too slow. A heuristic: larger than a list of 20,000 pods.
 const mostUnsent = 256 << 20
 
 func (p *peer) tell(number, of int, next part) {

@@ -92,7 +92,7 @@ func TestOpenAPIDefinesAllThatItRefersTo(t *testing.T) {
 	}
 }
 
-// The expected texts are those of a real API server v1.34.
+// TestKindsAreServedInEveryVersion expects the responses of a real v1.34 API server.
 func TestKindsAreServedInEveryVersion(t *testing.T) {
 	cluster := simtest.Start(t, simtest.Options{Speed: simtest.OnDemand, Set: []string{"workers=1"}})
 	c := dial(t, cluster.Kubeconfig, "cp-1")
@@ -150,7 +150,7 @@ func TestRealKubectlExplainsAndValidates(t *testing.T) {
 			apply(gadgets)
 			k("wait --for condition=established crd/gadgets.example.com")
 			assert.Contains(t, k("explain gadget.size"), "How large it is.")
-			// kubectl validates the items of a List itself, with version 2.
+			// kubectl validates the items of a List on the client side, using OpenAPI v2.
 			apply("apiVersion: v1\nkind: List\nitems: [{apiVersion: example.com/v1beta1, kind: Gadget, metadata: {name: a}}]")
 			assert.Contains(t, k("get gadgets.v1.example.com -o yaml"), "color: red")
 			assert.NotContains(t, k("get gadgets.v1beta1.example.com -o yaml"), "color: red")

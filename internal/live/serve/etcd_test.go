@@ -15,16 +15,16 @@ import (
 	"ksim/simtest"
 )
 
-// etcdctlPrelude defines what the transcripts use: e is etcdctl without its log, and "on N" runs it against the Nth
-// member alone.
+// etcdctlPrelude defines the shell helpers that transcripts use: e runs etcdctl without its log output, and "on N" runs
+// it against the Nth member only.
 const etcdctlPrelude = `IFS=, read -a members <<<"$ETCDCTL_ENDPOINTS"
 e() { timeout "${limit:-20}" "$ETCDCTL" "$@" 2>&1 | grep -a --line-buffered -v '^{"level"\|^Deprecated'; }
 on() { ETCDCTL_ENDPOINTS=${members[$1-1]} e "${@:2}"; }
 `
 
-// TestEtcdctl plays the transcripts in testdata/etcdctl. A line that begins with "$ " is a command for bash, or
-// after "ksim " one of the simulation. The lines after a command for bash are its output; * stands for anything within
-// a line.
+// TestEtcdctlMatchesTranscripts runs the transcripts in testdata/etcdctl. A line that begins with "$ " is a bash
+// command, or a simulator command if it continues with "ksim ". The lines after a bash command are its expected output,
+// in which * matches any text within a line.
 func TestEtcdctl(t *testing.T) {
 	files, err := filepath.Glob("testdata/etcdctl/*.txt")
 	require.NoError(t, err)
@@ -38,7 +38,8 @@ func TestEtcdctl(t *testing.T) {
 	}
 }
 
-// A real API server reads what the simulated ones have stored, and the simulated controllers act on what it writes.
+// TestRealAPIServerRunsOnTheSimulatedEtcd checks that a real API server can read what the simulated ones stored, and
+// that the simulated controllers act on its writes.
 func TestRealAPIServerRunsOnTheSimulatedEtcd(t *testing.T) {
 	apiserver, kubectl := programs(t, "kube-apiserver")[0], programs(t, "kubectl")[0]
 	c, folder := simtest.Start(t, simtest.Options{Set: []string{"workers=1"}}), t.TempDir()
@@ -56,7 +57,7 @@ exec "$0" --etcd-servers $ETCDCTL_ENDPOINTS --etcd-cafile $ETCDCTL_CACERT --etcd
 	server.Dir, server.Env, server.Stderr = folder, append(os.Environ(), c.Env...), &log
 	require.NoError(t, server.Start())
 	t.Cleanup(func() {
-		if _ = server.Wait(); t.Failed() { // the test's context has killed it
+		if _ = server.Wait(); t.Failed() { // the server was killed when the test's context ended
 			t.Log(&log)
 		}
 	})
@@ -87,7 +88,7 @@ func playTranscript(t *testing.T, etcdctl, file string) {
 		}
 		command := exec.Command("bash", "-c", etcdctlPrelude+line)
 		command.Dir, command.Env = folder, append(append(os.Environ(), c.Env...), "ETCDCTL="+etcdctl)
-		out, _ := command.CombinedOutput() // the output says whether it has failed
+		out, _ := command.CombinedOutput() // failures show up in the compared output
 		want := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(output)), `\*`, ".*")
 		require.Regexp(t, "^"+want+"$", strings.TrimSpace(string(out)), line)
 	}

@@ -24,10 +24,11 @@ import (
 	"ksim/sim/gateway"
 )
 
-// keys are the certificates of one server. They are made anew each time, and the authority's key is never written.
+// tlsCredentials holds the certificates of one server. They are generated on every start, and the CA key is never
+// written to disk.
 type keys struct {
 	server                       *tls.Config
-	authority, client, clientKey []byte // PEM
+	authority, client, clientKey []byte // PEM-encoded
 }
 
 func newKeys() (*keys, error) {
@@ -53,7 +54,8 @@ func newKeys() (*keys, error) {
 		encode("CERTIFICATE", authority.Leaf.Raw), encode("CERTIFICATE", client.Leaf.Raw), encode("PRIVATE KEY", key)}, err
 }
 
-// issue makes a key and a certificate for it. If by is nil, the certificate is self-signed.
+// issueCertificate generates a key and a certificate signed by issuer. If issuer is nil, the certificate is
+// self-signed.
 func issue(template *x509.Certificate, by *tls.Certificate) (*tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -71,20 +73,20 @@ func issue(template *x509.Certificate, by *tls.Certificate) (*tls.Certificate, e
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
 }
 
-// Folder has the files with which clients connect.
+// ClientConfigDir is the directory with the kubeconfig and certificates that clients need to connect.
 type Folder struct {
-	Path       string   // absolute
-	Kubeconfig string   // the path of that file
-	Kubectl    []string // the variables for kubectl and client-go, as NAME=value
-	Etcdctl    []string // those for etcdctl
+	Path       string   // the directory's absolute path
+	Kubeconfig string   // the path of the kubeconfig file
+	Kubectl    []string // environment variables for kubectl and client-go, as NAME=value
+	Etcdctl    []string // environment variables for etcdctl, as NAME=value
 	temporary  bool
 }
 
-// user is the only user in the kubeconfig.
+// kubeconfigUser is the name of the only user in the generated kubeconfig.
 const user = "ksim-admin"
 
-// ours reports whether ksim has written a kubeconfig file, and nobody has added a user to it. Only such a file may be
-// replaced.
+// isGeneratedKubeconfig reports whether ksim wrote the kubeconfig at path and no user has been added since. Only such a
+// file may be overwritten.
 func ours(path string) bool {
 	var config struct{ Users []struct{ Name string } }
 	text, err := os.ReadFile(path)
@@ -130,17 +132,18 @@ func writeFolder(path string, ports []*Port, k *keys) (f *Folder, err error) {
 	return f, err
 }
 
-// ForTests returns all variables for a program that tests something, as NAME=value. kubectl's cache is in the folder,
-// too: it would grow with each new port.
+// TestEnv returns all environment variables for a test program, as NAME=value. It also moves kubectl's cache into the
+// directory, because the default cache would grow with every new port.
 func (f *Folder) ForTests() []string {
 	return slices.Concat(f.Kubectl, f.Etcdctl,
 		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(f.Path, "cache")})
 }
 
-// Lines returns the two lines that point a shell at the cluster: one for kubectl, one for etcdctl.
+// ExportLines returns two shell commands that point a shell at the cluster: one for kubectl and one for etcdctl.
 func (f *Folder) Lines() []string { return []string{export(f.Kubectl), export(f.Etcdctl)} }
 
-// ShortLines is Lines for a screen, where a long line would be broken.
+// ShortExportLines is like ExportLines, but sources the etcdctl variables from a file so that the lines fit on a
+// screen.
 func (f *Folder) ShortLines() []string {
 	return []string{export(f.Kubectl), "source " + printable.Quoted(filepath.Join(f.Path, "etcd", "env"))}
 }
@@ -154,15 +157,15 @@ func export(variables []string) string {
 	return line
 }
 
-// remove removes a temporary folder.
+// remove deletes the directory if it is temporary.
 func (f *Folder) remove() {
 	if f != nil && f.temporary {
-		_ = os.RemoveAll(f.Path) // if it stays, the system removes it some day
+		_ = os.RemoveAll(f.Path) // on failure, the system eventually cleans up its temporary directory
 	}
 }
 
-// kubeconfig has a context for each port of the Kubernetes API. The first is named ksim, and each that belongs to an
-// API server is named as its machine.
+// kubeconfig renders a kubeconfig for the Kubernetes API ports. The default context is named ksim, and each API server
+// has a context named after its machine.
 func kubeconfig(ports []*Port, k *keys) []byte {
 	type object = map[string]any
 	var clusters, contexts []object
@@ -177,7 +180,7 @@ func kubeconfig(ports []*Port, k *keys) []byte {
 			add(p.Machine, p)
 		}
 	}
-	text, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "Config", "current-context": "ksim", // it is plain data
+	text, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "Config", "current-context": "ksim", // marshaling plain data cannot fail
 		"clusters": clusters, "contexts": contexts, "users": []object{{"name": user,
 			"user": object{"client-certificate-data": k.client, "client-key-data": k.clientKey}}}})
 	return text

@@ -12,11 +12,11 @@ import (
 	"ksim/sim/gateway"
 )
 
-// mostInRequest is the size of the largest body, or gRPC message, that is passed on. chosen: more than the 3 MiB of the
-// API server and the 2 MiB of etcd, so that these refuse in their own words.
+// maxRequestBytes is the size of the largest request body or gRPC message that is forwarded. A heuristic: above the
+// limits of the API server (3 MiB) and etcd (2 MiB), so that they reject oversized requests with their own errors.
 const mostInRequest = 16 << 20
 
-// unrecorded are the lines of a header that mean nothing to the simulation, or differ from one time to the next.
+// droppedHeaders lists the request headers that are irrelevant to the simulation or vary between invocations.
 var unrecorded = [...]string{"Accept-Encoding", "Content-Length", "Grpc-Accept-Encoding", "Kubectl-Command",
 	"Kubectl-Session", "Te"}
 
@@ -26,18 +26,18 @@ func withConnection(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connectionKey{}, c.(*tls.Conn).NetConn())
 }
 
-// exchange is a real request with its answer.
+// httpExchange is a real HTTP request and its response.
 type exchange struct {
 	*call
 	connection *connection
 	w          http.ResponseWriter
 	grpc       bool
-	begun      bool     // something of the answer was written
-	socket     net.Conn // after an upgrade; nil before
-	gone       func()   // ends the exchange because the client has left
+	begun      bool     // part of the response has been written
+	socket     net.Conn // the hijacked connection after a protocol upgrade; nil before
+	gone       func()   // cancels the exchange when the client disconnects
 }
 
-// serveHTTP passes a request on to the simulation, and writes what comes back.
+// serveHTTP forwards a request to the simulation and writes the response to the client.
 func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, gone := context.WithCancel(r.Context())
 	defer gone()
@@ -64,11 +64,11 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	if !x.answer(ctx) {
 		x.send(gateway.Cancel, nil)
 		if x.socket == nil {
-			panic(http.ErrAbortHandler) // which resets the stream
+			panic(http.ErrAbortHandler) // makes the HTTP server reset the stream
 		}
 	}
 	if x.socket != nil {
-		_ = x.socket.Close() // all is said
+		_ = x.socket.Close() // the response is finished
 	}
 }
 
@@ -76,7 +76,7 @@ func (x *exchange) send(does gateway.Action, data []byte) {
 	x.connection.server.send(x.connection, &gateway.Message{Does: does, Call: x.number, Body: string(data)})
 }
 
-// answer writes the parts of the answer as they come, and reports whether it is complete.
+// writeResponse writes the response parts as they arrive, and reports whether the response completed successfully.
 func (x *exchange) answer(ctx context.Context) bool {
 	for {
 		select {
@@ -86,7 +86,7 @@ func (x *exchange) answer(ctx context.Context) bool {
 		}
 		for _, p := range x.parts.take() {
 			if p.end {
-				for name, values := range p.header { // any order: a map again
+				for name, values := range p.header { // any order: the entries are copied into another map
 					x.w.Header()[http.TrailerPrefix+name] = values
 				}
 				if p.err != nil {
@@ -125,7 +125,7 @@ func (x *exchange) write(p part) (err error) {
 }
 
 func (x *exchange) writeHead(p part) error {
-	for name, values := range p.header { // any order: a map again
+	for name, values := range p.header { // any order: the entries are copied into another map
 		x.w.Header()[name] = values
 	}
 	x.w.WriteHeader(p.status)
@@ -140,7 +140,7 @@ func (x *exchange) writeHead(p part) error {
 	return err
 }
 
-// readBytes passes on what a client sends after an upgrade.
+// readBytes forwards the data that a client sends after a protocol upgrade.
 func (x *exchange) readBytes(from io.Reader) {
 	defer x.gone()
 	for buffer := make([]byte, 32<<10); ; {
@@ -154,8 +154,8 @@ func (x *exchange) readBytes(from io.Reader) {
 	}
 }
 
-// readMessages passes on the messages of a gRPC call, without the five bytes before each
-// (grpc/grpc, doc/PROTOCOL-HTTP2.md).
+// readMessages forwards the messages of a gRPC call, stripping the five-byte prefix of each (grpc/grpc,
+// doc/PROTOCOL-HTTP2.md).
 func (x *exchange) readMessages(from io.Reader) {
 	for {
 		var prefix [5]byte

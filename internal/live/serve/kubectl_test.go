@@ -14,7 +14,8 @@ import (
 	"ksim/simtest"
 )
 
-// A real kubectl rolls a Deployment out and back, drains a node, and prints the same tables as ksim's own.
+// TestKubectlManagesAWorkload checks that a real kubectl can roll a Deployment out and back and drain a node, and that
+// it prints the same tables as ksim's built-in kubectl.
 func TestKubectlManagesAWorkload(t *testing.T) {
 	for _, program := range programs(t, "kubectl") {
 		t.Run(program, func(t *testing.T) {
@@ -34,7 +35,7 @@ func TestKubectlManagesAWorkload(t *testing.T) {
 			assert.Contains(t, kubectl("drain worker-1 --ignore-daemonsets"), "drained")
 			kubectl("rollout status deployment web")
 			c.Run("sleep 10")
-			ages := regexp.MustCompile(`(?m)(AGE|\b(\d+[ms])+)( +|$)`) // time passes between the two
+			ages := regexp.MustCompile(`(?m)(AGE|\b(\d+[ms])+)( +|$)`) // ages differ because time passes between the two commands
 			for _, line := range []string{"get all,endpointslices -o wide", "get nodes --show-labels",
 				"get pods -A --sort-by .metadata.name --chunk-size 5", "get clusterroles,priorityclasses"} {
 				own, real := c.Run("kubectl "+line), kubectl(line)
@@ -46,7 +47,8 @@ func TestKubectlManagesAWorkload(t *testing.T) {
 	}
 }
 
-// Helm installs a chart with a hook and a custom resource, upgrades it, rolls it back and removes it.
+// TestHelmInstallsUpgradesAndRollsBack installs a chart with a hook and a custom resource, then upgrades it, rolls it
+// back and uninstalls it.
 func TestHelmInstallsUpgradesAndRollsBack(t *testing.T) {
 	for _, program := range programs(t, "helm") {
 		t.Run(program, func(t *testing.T) {
@@ -69,7 +71,7 @@ func TestHelmInstallsUpgradesAndRollsBack(t *testing.T) {
 	}
 }
 
-// k9s, in a terminal of tmux, shows a node that fails, and deletes a pod.
+// TestK9sFollowsTheCluster runs k9s in tmux, and checks that it can delete a pod and shows a failed node.
 func TestK9sFollowsTheCluster(t *testing.T) {
 	tmux := programs(t, "tmux")[0]
 	for _, program := range programs(t, "k9s") {
@@ -89,7 +91,7 @@ func TestK9sFollowsTheCluster(t *testing.T) {
 				}, time.Minute, 200*time.Millisecond)
 			}
 			terminal("new-session", "-d", "-x", "160", "-y", "40", program, "--splashless")
-			t.Cleanup(func() { _ = exec.Command(tmux, "-S", home+"/tmux", "kill-server").Run() }) // k9s may have ended it
+			t.Cleanup(func() { _ = exec.Command(tmux, "-S", home+"/tmux", "kill-server").Run() }) // the tmux server may already have exited with k9s
 			shows(`web .* 1/1 +Running`)
 			terminal("send-keys", "C-k")
 			c.Run("kubectl wait pod web --for delete")

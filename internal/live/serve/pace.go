@@ -9,24 +9,25 @@ import (
 )
 
 const (
-	// hurry is the speed at which time passes for a client that waits, if it stands still otherwise. chosen: the five
-	// minutes before an eviction take three seconds, and a request that is never answered does not use up days.
+	// onDemandSpeed is the simulation speed used while a client waits on an otherwise paused clock. A heuristic: the five
+	// minutes before an eviction take three seconds, yet an unanswered request does not consume days of virtual time.
 	hurry = 100
-	// reaction is how long time stands still after an answer, if a client only waits for a change. chosen: kubectl wait
-	// ends in a few milliseconds when it has seen enough, so the clock stops at the same moment each time.
+	// clientReactionTime is how long the clock pauses after a response if a client is only watching for a change. A
+	// heuristic: kubectl wait exits within a few milliseconds of seeing its condition, so the clock stops at the same
+	// moment every time.
 	reaction = 100 * time.Millisecond
-	// slice is the longest real time in which the server does not look at its ports and at what has arrived.
+	// maxTimeSlice is the longest real time for which the server runs without checking its ports and incoming messages.
 	slice = 20 * time.Millisecond
 )
 
-// Run lets time pass until the context ends or the run reaches its greatest length. It plays speed virtual seconds in
-// each real one, if the computer is fast enough. At speed 0, time passes only while a typed command runs, a client
-// waits for an answer, or a watch of one object is open. after is called after each slice of time, and may be nil.
+// Run advances virtual time until ctx is done or the run reaches its maximum length. It simulates speed virtual seconds
+// per real second, if the host is fast enough. At speed 0, time advances only while a typed command runs, a client
+// waits for a response, or a watch on a single object is open. If after is not nil, it is called after each time slice.
 func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	c := &s.clock
-	if c.speed != speed || c.left != s.session.Now() || c.last.IsZero() { // the caller has changed the pace
+	if c.speed != speed || c.left != s.session.Now() || c.last.IsZero() { // first call, or the caller has changed the speed or moved the clock
 		c.speed, c.last, c.owed = speed, time.Now(), 0
 	}
 	defer func() { c.left = s.session.Now() }()
@@ -46,14 +47,14 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 		case <-ctx.Done():
 		case <-timer.C:
 		case <-s.inbox.filled:
-			if speed > 0 { // a message gets the time at which it has arrived
+			if speed > 0 { // catch up first, so that the message is delivered at its arrival time
 				s.pass(c, speed, func() bool { return false })
 			}
 		}
 	}
 }
 
-// Expired returns an error if Run lets no more time pass, because the run has reached its greatest length.
+// Expired returns an error if the run has reached its maximum length, after which Run no longer advances time.
 func (s *Server) Expired() error {
 	if s.session.Now() < scenario.MaxLength {
 		return nil
@@ -65,15 +66,16 @@ func (s *Server) Expired() error {
 // clock ties virtual time to real time.
 type clock struct {
 	speed    float64
-	left     time.Duration // the virtual time when Run has last returned
-	last     time.Time     // when time has last passed
-	owed     time.Duration // virtual time that should have passed by then, and has not
-	answered time.Time     // when a client was last told something
+	left     time.Duration // the virtual time at which Run last returned
+	last     time.Time     // the real time of the last advance
+	owed     time.Duration // how far virtual time lagged behind its target after the last advance
+	answered time.Time     // the real time of the last response to a client
 }
 
-// pass plays what is due at a speed, or less if enough says so. It returns how long nothing is due, in real time.
+// advance runs the events that are due at the given speed, stopping early if shouldStop returns true. It returns the
+// real time to sleep before the next call.
 func (s *Server) pass(c *clock, speed float64, enough func() bool) (rest time.Duration) {
-	const mostOwed = time.Second // real. chosen: a short hitch is made up for, but a computer that slept is not
+	const mostOwed = time.Second // In real time. A heuristic: catch up after a short stall, but not after the host was suspended.
 	now, from := time.Now(), s.session.Now()
 	c.owed = time.Duration(min(float64(c.owed)+float64(now.Sub(c.last))*speed, float64(mostOwed)*speed))
 	c.last = now
@@ -86,7 +88,7 @@ func (s *Server) pass(c *clock, speed float64, enough func() bool) (rest time.Du
 	return min(time.Duration(float64(s.session.Rest()-c.owed)/speed), slice)
 }
 
-// passOnDemand is pass at speed 0.
+// advanceOnDemand is the equivalent of advance for speed 0: it advances time only while a client or command is waiting.
 func (s *Server) passOnDemand(c *clock) (rest time.Duration) {
 	waiting := func() bool {
 		forAnswer, forChange := s.session.Clients().Waiting()
@@ -97,7 +99,7 @@ func (s *Server) passOnDemand(c *clock) (rest time.Duration) {
 		return slice
 	}
 	answers := s.answers
-	c.owed = max(c.owed, hurry*time.Millisecond) // most answers take less, and need no sleep
+	c.owed = max(c.owed, hurry*time.Millisecond) // most responses arrive within this much virtual time, which avoids a sleep
 	return s.pass(c, hurry, func() bool {
 		if s.answers != answers {
 			answers, c.answered = s.answers, time.Now()

@@ -11,14 +11,14 @@ import (
 	"ksim/sim/gateway"
 )
 
-// Port is the real port of a simulated address. It is closed while the simulated one refuses connections.
+// Port is the real TCP port for a simulated address. It is closed while the simulated address refuses connections.
 type Port struct {
 	gateway.Port
-	Real     string // 127.0.0.1:41234
+	Real     string // the real listen address, such as 127.0.0.1:41234
 	listener net.Listener
 }
 
-// portsOf lists the ports of a cluster. The first is the one that administrators use.
+// portsOf lists the ports of a cluster. The first one is the endpoint that administrators use.
 func portsOf(c *spec.Cluster) (ports []*Port) {
 	for _, p := range gateway.PortsOf(c) {
 		ports = append(ports, &Port{Port: p})
@@ -26,11 +26,11 @@ func portsOf(c *spec.Cluster) (ports []*Port) {
 	return ports
 }
 
-// URL returns where real clients reach the port.
+// URL returns the URL at which real clients reach the port.
 func (p *Port) URL() string { return "https://" + p.Real }
 
-// realURL returns the URL of the real port for a simulated URL, which may name a machine or its address. It returns the
-// simulated URL if that has no port.
+// realURL maps a simulated URL, which may contain a machine name or an IP address, to the URL of its real port. It
+// returns the URL unchanged if there is no such port.
 func (s *Server) realURL(simulated string) string {
 	for _, p := range s.Ports {
 		if s.session.SameAddress(p.Address, simulated) {
@@ -40,7 +40,7 @@ func (s *Server) realURL(simulated string) string {
 	return simulated
 }
 
-// open listens, at the same port as before.
+// open starts listening. A port that is reopened keeps its port number.
 func (p *Port) open(s *Server) error {
 	if p.listener != nil {
 		return nil
@@ -58,7 +58,7 @@ func (p *Port) open(s *Server) error {
 			switch {
 			case errors.Is(err, net.ErrClosed):
 				return
-			case err != nil: // too many open files
+			case err != nil: // for example, too many open files
 				time.Sleep(100 * time.Millisecond)
 			default:
 				s.connect(p, socket.(*net.TCPConn))
@@ -70,12 +70,13 @@ func (p *Port) open(s *Server) error {
 
 func (p *Port) close() {
 	if p.listener != nil {
-		_ = p.listener.Close() // it is open
+		_ = p.listener.Close() // closing an open listener does not fail
 		p.listener = nil
 	}
 }
 
-// handover is the listener of the HTTP server. It gets a connection when the simulated one has been made.
+// queueListener is the HTTP server's net.Listener. It yields each real connection once its simulated counterpart is
+// established.
 type handover struct {
 	next   *mailbox[net.Conn]
 	taken  []net.Conn

@@ -14,14 +14,14 @@ import (
 	"ksim/simtest"
 )
 
-// programs returns the names of a real program on the PATH, in all versions: kubectl, kubectl-1.36. The test is skipped
-// if there is none, or without KSIM_TESTS=all.
+// findPrograms returns all versions of a real program on the PATH, such as kubectl and kubectl-1.36. It skips the test
+// if there are none or KSIM_TESTS=all is not set.
 func programs(t *testing.T, name string) (found []string) {
 	t.Helper()
 	thorough.Skip(t)
 	versioned := regexp.MustCompile("^" + name + `(-[0-9.]+)?$`)
 	for _, folder := range filepath.SplitList(os.Getenv("PATH")) {
-		entries, _ := os.ReadDir(folder) // a folder on the PATH need not exist
+		entries, _ := os.ReadDir(folder) // a directory on the PATH need not exist
 		for _, e := range entries {
 			if versioned.MatchString(e.Name()) && !slices.Contains(found, e.Name()) {
 				found = append(found, e.Name())
@@ -34,7 +34,8 @@ func programs(t *testing.T, name string) (found []string) {
 	return found
 }
 
-// releaseFor gives kubectl-1.38 a cluster of v1.38. A kubectl with another name gets the default release.
+// releaseFor adds the setting that matches the cluster's version to a versioned kubectl, such as v1.38 for
+// kubectl-1.38. Any other name gets the default release.
 func releaseFor(kubectl string, set ...string) []string {
 	if release, err := api.ParseRelease(strings.TrimPrefix(kubectl, "kubectl-")); err == nil {
 		return append(set, "kubernetes="+release.Version())
@@ -42,7 +43,7 @@ func releaseFor(kubectl string, set ...string) []string {
 	return set
 }
 
-// run runs a real program against a cluster, and returns all that it has printed. The test fails if the program does.
+// run runs a real program against a cluster and returns its combined output. It fails the test if the program fails.
 func run(t *testing.T, c *simtest.Cluster, program string, args ...string) string {
 	t.Helper()
 	command := exec.Command(program, args...)

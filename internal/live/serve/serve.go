@@ -1,12 +1,12 @@
-// Package serve opens real ports for a session, so that real programs can use its cluster: kubectl, etcdctl, an
-// operator.
+// Package serve exposes a session's cluster on real TCP ports, so that real programs such as kubectl, etcdctl or an
+// operator can use it.
 //
-// Each API server, the balancer and each etcd member has a port on 127.0.0.1, with TLS and a client certificate. What
-// arrives there becomes an gateway.Message, and the session receives it as an act. This package knows HTTP, but neither
-// the API of Kubernetes nor that of etcd: these are in sim/gateway.
+// Each API server, the load balancer and each etcd member gets a port on 127.0.0.1 that requires TLS and a client
+// certificate. Incoming traffic is converted to gateway.Message values, which the session records as actions. This
+// package handles only HTTP; the Kubernetes and etcd APIs are implemented in sim/gateway.
 //
-// What always holds: only one goroutine touches the session, the one that calls Run or Deliver. The goroutines of the
-// network talk to it through mailboxes, so a slow client never holds up the simulation.
+// Only the goroutine that calls Run or Deliver accesses the session. Network goroutines communicate with it through
+// unbounded queues, so a slow client never blocks the simulation.
 //
 // Start reading at Listen, then Server.Run.
 package serve
@@ -23,30 +23,31 @@ import (
 	"ksim/sim/gateway"
 )
 
-// Server has the ports of a session.
+// Server serves a session's cluster on real ports.
 type Server struct {
-	Folder *Folder // has what clients need to connect
+	Folder *Folder // the kubeconfig and certificates that clients need to connect
 	Ports  []*Port
-	// Patient says that a typed command does not make time pass at speed 0: the caller does that.
+	// CallerDrivesCommands means that a running typed command does not advance time at speed 0, because the caller
+	// advances it.
 	Patient bool
 
 	session *session.Session
-	run     *session.Run // that the connections belong to
+	run     *session.Run // the run that the current connections belong to
 	tls     *tls.Config
 	http    *http.Server
 	dialled *handover
-	inbox   *mailbox[func()] // what the goroutine of the session is to do
+	inbox   *mailbox[func()] // functions to run on the session's goroutine
 	clock   clock
-	answers int // how often the simulation has told a client something
+	answers int // the number of response parts that the simulation has sent to clients
 
 	lock        sync.Mutex
 	connections map[int]*connection
 	last        int // the number of the newest connection
 }
 
-// Listen opens the ports of a session, and writes a kubeconfig and etcd's certificates into a folder; "" is a temporary
-// one, which Close removes. Clients get answers while somebody calls Run or Deliver. Errors: no port can be opened, or
-// the folder cannot be written.
+// Listen opens the ports of a session and writes a kubeconfig and etcd's certificates to folder. If folder is "", it
+// uses a temporary directory that Close removes. Clients are served only during calls to Run or Deliver. Listen fails
+// if a port cannot be opened or the directory cannot be written.
 func Listen(f *session.Session, folder string) (*Server, error) {
 	s := &Server{session: f, inbox: newMailbox[func()](), connections: map[int]*connection{}, dialled: newHandover(),
 		Ports: portsOf(f.Scenario.Spec)}
@@ -59,8 +60,8 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 	}
 	s.tls = keys.server
 	s.http = &http.Server{Handler: http.HandlerFunc(serveHTTP), ConnContext: withConnection,
-		ErrorLog: log.New(io.Discard, "", 0)} // broken connections are what a session is about
-	go func() { _ = s.http.Serve(s.dialled) }() // it ends with Close
+		ErrorLog: log.New(io.Discard, "", 0)} // broken connections are expected, so do not log them
+	go func() { _ = s.http.Serve(s.dialled) }() // Serve returns when Close is called
 	for _, p := range s.Ports {
 		if err == nil {
 			err = p.open(s)
@@ -77,22 +78,21 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 	return s, nil
 }
 
-// Close closes all ports and connections. Call it from the goroutine of the session.
+// Close closes all ports and connections. It must be called from the session's goroutine.
 func (s *Server) Close() {
 	for _, p := range s.Ports {
 		p.close()
 	}
 	s.resetAll()
-	_ = s.http.Close() // nobody can do anything about it
+	_ = s.http.Close() // errors during shutdown are not actionable
 	s.Folder.remove()
 }
 
-// Do runs a function on the goroutine of the session, between two events. Any goroutine may call Do.
+// Do schedules fn to run on the session's goroutine, between two events. It may be called from any goroutine.
 func (s *Server) Do(fn func()) { s.inbox.put(fn) }
 
-// Deliver gives the session what clients have done since the last call, and makes the ports and connections behave as
-// the simulated ones do now. Call it whenever time has passed. If the session has gone back in time, all connections
-// are reset.
+// Deliver passes pending client messages to the session, and updates the real ports and connections to match the
+// simulated ones. Call it whenever time has advanced. If the session was rewound, all connections are reset.
 func (s *Server) Deliver() {
 	if s.run != s.session.Run {
 		s.adopt()
@@ -104,7 +104,7 @@ func (s *Server) Deliver() {
 		if s.session.Refuses(p.Address) {
 			p.close()
 		} else {
-			_ = p.open(s) // if another program has taken the port meanwhile, the next call tries again
+			_ = p.open(s) // if another program has taken the port in the meantime, the next call retries
 		}
 	}
 	for _, simulated := range s.session.Clients().Open() {
@@ -114,8 +114,8 @@ func (s *Server) Deliver() {
 	}
 }
 
-// adopt switches to the session's current run. It resets the real connections, which belong to the previous run, and
-// closes the run's simulated connections, which have no real client.
+// adoptCurrentRun switches to the session's current run. It resets the real connections, which belong to the previous
+// run, and closes the run's simulated connections, which have no real client.
 func (s *Server) adopt() {
 	first := s.run == nil
 	s.run = s.session.Run
@@ -129,7 +129,7 @@ func (s *Server) adopt() {
 	}
 }
 
-// send passes a message of a connection on to the session, unless the connection belongs to a run that was left.
+// send forwards a connection's message to the session, unless the connection belongs to an abandoned run.
 func (s *Server) send(c *connection, m *gateway.Message) {
 	m.Connection = c.number
 	s.Do(func() {
@@ -153,17 +153,17 @@ func (s *Server) resetAll() {
 	all := s.connections
 	s.connections = map[int]*connection{}
 	s.lock.Unlock()
-	for _, c := range all { // any order: they are independent
+	for _, c := range all { // any order: each connection is reset independently
 		c.lost = true
 		c.reset()
 	}
 }
 
-// mailbox is a queue between goroutines whose sender never waits.
+// mailbox is an unbounded queue between goroutines, so senders never block.
 type mailbox[T any] struct {
 	lock   sync.Mutex
 	items  []T
-	filled chan struct{} // has a value after put
+	filled chan struct{} // signaled after each put
 }
 
 func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{filled: make(chan struct{}, 1)} }

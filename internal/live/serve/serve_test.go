@@ -39,7 +39,8 @@ func TestAPortRefusesResetsAndAnswersAsTheSimulatedOne(t *testing.T) {
 	assert.Equal(t, "ok", direct.must(t, "GET", "/readyz", ""), "the same port is open again")
 }
 
-// kubectl shows the body of a failed discovery only if it is plain text. Without a balancer, cp-1 has a context, too.
+// kubectl shows the body of a failed discovery request only if it is plain text. The cp-1 context exists even without a
+// load balancer.
 func TestAnExpiredServerCertificateIsExplainedInPlainText(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Scenario: "expired-certificates@6m", Speed: simtest.OnDemand})
 	_, err := dial(t, c.Kubeconfig, "cp-1").do(t.Context(), "GET", "/api", "")
@@ -74,7 +75,7 @@ func TestNobodyGetsInWithoutTheClientCertificate(t *testing.T) {
 	assert.NotContains(t, c.Run("kubectl get configmaps"), "intruder")
 }
 
-// listener is a session with its ports, whose time passes only during a function.
+// servedSession is a session with open ports whose time advances only when the test asks for it.
 type listener struct {
 	*serve.Server
 	session *session.Session
@@ -110,7 +111,7 @@ func (l *listener) play(d time.Duration) {
 const scaleWeb = "/apis/apps/v1/namespaces/default/deployments/web/scale"
 
 func TestASavedSessionReplaysClientsToTheSameEvents(t *testing.T) {
-	for name, size := range map[string]int{"in the file": 1, "beside it": 600_000} { // any order: they are independent
+	for name, size := range map[string]int{"in the file": 1, "beside it": 600_000} { // any order: the subtests are independent
 		t.Run(name, func(t *testing.T) {
 			if size > 1 {
 				thorough.Skip(t)

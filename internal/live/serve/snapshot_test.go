@@ -23,13 +23,13 @@ import (
 	"ksim/simtest"
 )
 
-// TestSnapshotsAreInterchangeable saves a snapshot of a simulated cluster, and starts a real etcd and each real API
-// server on it. It changes objects there, and starts a simulated cluster on a snapshot of the real one.
+// TestSnapshotsAreInterchangeable saves a snapshot of a simulated cluster and starts a real etcd and each real API
+// server from it. It then changes objects there and starts a simulated cluster from a snapshot of the real one.
 func TestSnapshotsAreInterchangeable(t *testing.T) {
 	newest := func(name string) string { return slices.Max(programs(t, name)) }
 	etcd, etcdctl, etcdutl, kubectl := newest("etcd"), newest("etcdctl"), "etcdutl", newest("kubectl")
 	if _, err := exec.LookPath(etcdutl); err != nil {
-		etcdutl = etcdctl // which restores, too, up to 3.5
+		etcdutl = etcdctl // up to v3.5, etcdctl can also restore snapshots
 	}
 	for _, apiserver := range programs(t, "kube-apiserver") {
 		t.Run(apiserver, func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestSnapshotsAreInterchangeable(t *testing.T) {
 	}
 }
 
-// lines returns the lines of a table, without its padding and without warnings.
+// normalizedLines returns the lines of a table without padding or warnings.
 func lines(table string) (all []string) {
 	for line := range strings.Lines(table) {
 		if !strings.HasPrefix(line, "Warning:") {
@@ -80,11 +80,11 @@ func lines(table string) (all []string) {
 	return all
 }
 
-// realCluster is a real etcd with a real API server, on loopback.
+// realCluster is a real etcd and a real API server that listen on the loopback interface.
 type realCluster struct {
 	t               *testing.T
 	folder, kubectl string
-	etcd, api       string // URLs
+	etcd, api       string // the URLs of etcd and the API server
 }
 
 func (r *realCluster) command(program string, args ...string) *exec.Cmd {
@@ -116,7 +116,7 @@ func (r *realCluster) log(program string) string {
 	return string(text)
 }
 
-// serve runs a program until the test ends.
+// startInBackground runs a program until the test ends.
 func (r *realCluster) serve(program, args string) {
 	log, err := os.Create(filepath.Join(r.folder, program+".log"))
 	require.NoError(r.t, err)
@@ -124,7 +124,7 @@ func (r *realCluster) serve(program, args string) {
 	command.Stdout, command.Stderr = log, log
 	require.NoError(r.t, command.Start())
 	r.t.Cleanup(func() {
-		_, _, _ = command.Process.Kill(), command.Wait(), log.Close() // it has been killed, so it fails
+		_, _, _ = command.Process.Kill(), command.Wait(), log.Close() // Wait returns an error for a killed process
 	})
 }
 
@@ -135,7 +135,7 @@ func (r *realCluster) freePort() int {
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-// start starts both on the folder "data", and waits until the API server is ready.
+// start starts etcd on the "data" directory and then the API server, and waits until the API server is ready.
 func (r *realCluster) start(etcd, apiserver string) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(r.t, err)

@@ -21,7 +21,7 @@ import (
 
 var soak = flag.Duration("soak", 0, "how long TestSoak runs, in real time")
 
-// soakFaults each take a minute of the cluster's time, and end with everything running.
+// soakFaults are fault scripts that each take one minute of virtual time and end with everything running again.
 var soakFaults = []string{
 	"fault crash cp-%d && sleep 30 && fault start cp-%[1]d && sleep 30",
 	"fault crash worker-%d && sleep 50 && fault start worker-%[1]d && sleep 10",
@@ -32,14 +32,14 @@ var soakFaults = []string{
 	"fault crash cp-1 cp-2 && sleep %d && fault start cp-1 cp-2 && sleep 58",
 }
 
-// The bytes that a session may keep when the clients' objects are gone.
+// Memory in bytes that a session may retain after the clients' objects are deleted.
 const (
-	forLogs      = 50 << 20 // etcd's 15,000 entries, the logs of programs, and caches: all these have a limit
-	forTrace     = 64 << 10 // for each minute with a fault
-	forRecording = 1 << 10  // for each request
+	forLogs      = 50 << 20 // etcd's 15,000 log entries, program logs and caches, all of which are bounded
+	forTrace     = 64 << 10 // trace growth per minute with a fault
+	forRecording = 1 << 10  // recording growth per request
 )
 
-// TestSoak has five clients work at speed 10 while something breaks each minute:
+// TestSoak runs five clients at speed 10 while injecting a fault every minute:
 //
 //	go test ./internal/live/serve -run Soak -v -timeout 0 -soak 1h
 func TestSoak(t *testing.T) {
@@ -76,7 +76,7 @@ func TestSoak(t *testing.T) {
 		})
 	}
 	repeat("ksim", time.Second, func(ctx context.Context, to *client, i int) { write(ctx, to, fmt.Sprint("a-", i)) })
-	repeat("cp-2", time.Second, func(ctx context.Context, to *client, i int) { // a new connection each time
+	repeat("cp-2", time.Second, func(ctx context.Context, to *client, i int) { // this client opens a new connection for each request
 		write(ctx, to, fmt.Sprint("b-", i))
 		to.transport.CloseIdleConnections()
 	})
@@ -112,7 +112,7 @@ func TestSoak(t *testing.T) {
 	for _, name := range acknowledged {
 		assert.True(t, stored[name], "%s was acknowledged", name)
 	}
-	c.Run("kubectl delete configmaps --all --wait=false; sleep 11m") // until etcd has compacted its history
+	c.Run("kubectl delete configmaps --all --wait=false; sleep 11m") // wait until etcd has compacted its history
 	after := heapInUse()
 	t.Logf("%d faults, %d requests, %d writes acknowledged; %d MB and %d goroutines before, %d MB and %d after", faults,
 		requests.Load(), len(acknowledged), before>>20, idle, after>>20, runtime.NumGoroutine())

@@ -22,12 +22,12 @@ import (
 	"ksim/simtest"
 )
 
-// dialogue is a real program that runs while a test types and reads.
+// interactiveProcess is a running real program whose input and output a test controls.
 type dialogue struct {
 	t       *testing.T
 	command *exec.Cmd
 	keys    io.WriteCloser
-	screen  *bufio.Reader // both outputs
+	screen  *bufio.Reader // combined stdout and stderr
 }
 
 func converse(t *testing.T, c *simtest.Cluster, args ...string) *dialogue {
@@ -45,7 +45,7 @@ func converse(t *testing.T, c *simtest.Cluster, args ...string) *dialogue {
 	return d
 }
 
-// ask types keys, and reads until the output matches a pattern. It returns the pattern's groups.
+// sendAndExpect writes keys to the program and reads until the output matches pattern. It returns the submatches.
 func (d *dialogue) ask(keys, pattern string) []string {
 	d.t.Helper()
 	_, _ = io.WriteString(d.keys, keys)
@@ -58,20 +58,21 @@ func (d *dialogue) ask(keys, pattern string) []string {
 	return wanted.FindStringSubmatch(text)
 }
 
-// status waits for the end of the program.
+// exitStatus waits for the program to exit and returns its exit status.
 func (d *dialogue) status() int {
 	_, _ = io.Copy(io.Discard, d.screen)
 	_ = d.command.Wait()
 	return d.command.ProcessState.ExitCode()
 }
 
-// Time passes only on demand, so these tests also hang if a stream says wrongly that its client waits for nothing.
+// streamsCluster starts a cluster whose time advances only on demand, so a test hangs if a stream fails to report that
+// its client is waiting.
 func streamsCluster(t *testing.T, kubectl string) *simtest.Cluster {
 	return simtest.Start(t, simtest.Options{Scenario: "testdata/streams.yaml", Speed: simtest.OnDemand,
 		Set: releaseFor(kubectl)})
 }
 
-// The clients for Python and JavaScript use WebSockets without SPDY inside.
+// The Python and JavaScript clients use plain WebSockets, without tunneled SPDY.
 func TestWatchesLogsAndForwardedPortsOverAPlainWebSocket(t *testing.T) {
 	c := dial(t, streamsCluster(t, "").Kubeconfig, "ksim")
 	open := func(path string, protocols ...string) (socket *websocket.Conn, next func() string) {
@@ -197,7 +198,7 @@ func TestStreamsDependOnTheirWay(t *testing.T) {
 	}
 
 	log, shell := open()
-	c.Run("fault pause etcd@cp-1 --for 6s; wait 5s") // open streams do not need etcd
+	c.Run("fault pause etcd@cp-1 --for 6s; wait 5s") // open streams do not depend on etcd
 	shell.ask("echo still here\n", "still here\n")
 	c.Run("ssh worker-1 systemctl restart kubelet; wait 30s")
 	log.ask("", "tick 8\n")

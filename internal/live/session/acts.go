@@ -14,18 +14,19 @@ import (
 	"ksim/sim/shell"
 )
 
-// Act is something that the user did: a command, Ctrl-C, or the order to run the rest of the scenario.
+// Action is one user input: a command, Ctrl-C, a toggle of the scenario's remaining steps, or a message from a real
+// client.
 type Act struct {
-	At     time.Duration    // since the start, in whole milliseconds unless it Waits
-	Waits  bool             // typed when the one before has ended; then time stands still until it has ended itself
-	Client *gateway.Message // what a real client did; nil: the act was typed
+	At     time.Duration    // time since the run started; a whole number of milliseconds unless Blocking is set
+	Waits  bool             // the command starts when the previous one exits, and the session runs until it exits too
+	Client *gateway.Message // the message from a real client; nil if the action was typed
 	runner.Line
 }
 
-// Commands that are no commands of a shell.
+// Control characters that encode actions other than shell commands.
 const (
 	ctrlC  = "\x03"
-	follow = "\x06" // continues the scenario's steps, or stops them again
+	follow = "\x06" // resumes or suspends the scenario's steps
 )
 
 func (a Act) String() string {
@@ -38,7 +39,7 @@ func (a Act) String() string {
 	return a.Run
 }
 
-// ParseAct reads an act of a link.
+// ParseAction parses an action from a session link, such as "1:05 fault crash worker-1".
 func ParseAct(text string) (Act, error) {
 	when, command, _ := strings.Cut(text, " ")
 	at, ok := scenario.ReadClock(when)
@@ -48,17 +49,19 @@ func ParseAct(text string) (Act, error) {
 	return Act{At: at, Line: runner.Line{Run: command}}, nil
 }
 
-// Type types a command on the administrator's machine. The command runs while time passes; if another one still runs,
-// it gets a second terminal. The scenario stops: Follow continues its remaining steps.
+// Type starts a command on the administrator's machine. The command runs as time advances; if another command is still
+// running, the new one gets its own terminal. Typing suspends the scenario's remaining steps, which ToggleSteps
+// resumes.
 func (s *Session) Type(command string) {
 	s.drop()
 	s.types(command)
 }
 
-// Follow continues the remaining steps of the scenario, or stops them.
+// ToggleSteps resumes or suspends the scenario's remaining steps.
 func (s *Session) Follow() { s.Type(follow) }
 
-// Interrupt presses Ctrl-C in the latest command that still runs, and returns the command; "": none runs.
+// Interrupt sends Ctrl-C to the most recent command that is still running, and returns that command, or "" if none is
+// running.
 func (s *Session) Interrupt() (command string) {
 	if last := s.working(); last != nil {
 		command = last.Line().Run
@@ -67,9 +70,10 @@ func (s *Session) Interrupt() (command string) {
 	return command
 }
 
-// Enter types a command at a prompt, where time stands still: the command begins when the one before has ended, and
-// Enter plays until it has ended itself. stop is asked after each event whether Ctrl-C was pressed; nil: it never is. A
-// line of a saved session brings its input and its Ctrl-C; if it has a time, it begins then, and Enter does not wait.
+// Enter runs a command at a prompt, where time is otherwise paused. The command starts when the previous one has
+// exited, and Enter advances time until it exits too. If stop is not nil, it is called after each event and reports
+// whether Ctrl-C was pressed. A line from a saved session carries its own input and Ctrl-C; if it also has a time, it
+// starts at that time and Enter does not wait for it.
 func (s *Session) Enter(line runner.Line, stop func() bool) {
 	s.drop()
 	a := Act{Line: line, Waits: line.At == nil}
@@ -86,19 +90,21 @@ func (s *Session) Enter(line runner.Line, stop func() bool) {
 	}
 }
 
-// types is Type for any run.
+// typeCommand starts a command in this run at the next idle time.
 func (r *Run) types(command string) {
 	r.perform(Act{At: r.idle(), Line: runner.Line{Run: command}}, nil)
 }
 
-// idle plays on to the next time at which nothing else happens, so that what is typed then can be replayed.
+// advanceToIdle advances to the next millisecond at which no event occurs, so that a command typed then can be replayed
+// exactly.
 func (r *Run) idle() time.Duration {
 	return r.free((r.Now() + time.Millisecond - 1).Truncate(time.Millisecond))
 }
 
-// free plays on to a time, or up to some milliseconds later: until nothing else happens.
+// advanceToIdleAfter advances to the given time, and then by whole milliseconds until no event occurs at the current
+// time. It returns that time.
 func (r *Run) free(at time.Duration) time.Duration {
-	if n := len(r.Acts); n > 0 && r.Acts[n-1].At == at { // two acts at the same time would lose their order when saved
+	if n := len(r.Acts); n > 0 && r.Acts[n-1].At == at { // two actions with the same time would lose their order when saved
 		at += time.Millisecond
 	}
 	for r.reach(at); r.run.Kernel.Now().Sub(r.start) >= at; r.reach(at) {
@@ -107,16 +113,17 @@ func (r *Run) free(at time.Duration) time.Duration {
 	return at
 }
 
-// reach plays until a time at which a command is typed.
+// advanceToInput advances the run to the time at which a command or client message is injected.
 func (r *Run) reach(at time.Duration) {
 	r.Advance(at, never)
 	must(r.run.Reach(at - r.passed()))
 }
 
-// still reports whether the latest event was now, such as the end of the latest command.
+// atLastEvent reports whether the latest event, such as the exit of the last command, occurred at the current time.
 func (r *Run) still() bool { return r.run.Kernel.Now().Sub(r.start) >= r.Now() }
 
-// finish plays until the latest command has ended, and no further: only so the next one can be replayed exactly.
+// waitForCommand advances exactly until the last command exits. Going any further would prevent an exact replay of the
+// next command.
 func (r *Run) finish(stop func() bool) {
 	if !r.Busy() {
 		return
@@ -128,7 +135,7 @@ func (r *Run) finish(stop func() bool) {
 	}
 }
 
-// perform does an act at its time. If the act waits, it plays until its command has ended.
+// perform executes an action at its time. For a blocking action, it advances until the command exits.
 func (r *Run) perform(a Act, stop func() bool) {
 	if a.Client != nil {
 		r.receive(a)
@@ -140,20 +147,20 @@ func (r *Run) perform(a Act, stop func() bool) {
 	if !a.Waits || !r.still() {
 		r.reach(a.At)
 	}
-	if r.Drill.Hides() && r.Drill.Over { // nobody types while it is graded
+	if r.Drill.Hides() && r.Drill.Over { // no input is accepted while the drill is being graded
 		return
 	}
-	must(r.run.PlayUntil(0)) // from now on, without the scenario's steps
+	must(r.run.PlayUntil(0)) // from here on, the scenario's steps no longer run by default
 	onlyWatched := !r.Acted()
 	r.Acts, r.seen = append(r.Acts[:len(r.Acts):len(r.Acts)], a), nil
-	if onlyWatched && !a.Waits && a.Run != ctrlC && a.Run != follow { // else the user decides
+	if onlyWatched && !a.Waits && a.Run != ctrlC && a.Run != follow { // otherwise the user decides whether the steps continue
 		r.run.Follow(Watches(a.Run))
 	}
 	switch {
 	case a.Run == follow:
 		r.run.Follow(!r.run.Follows())
 	case a.Run == ctrlC:
-		if last := r.working(); last != nil { // it may have just ended
+		if last := r.working(); last != nil { // the command may have just exited
 			must(last.Interrupt())
 		}
 	case !r.answers(a.Run):
@@ -166,12 +173,13 @@ func (r *Run) perform(a Act, stop func() bool) {
 	}
 }
 
-// Acted reports whether the user has done anything but watch. Until then, the scenario goes on by itself.
+// UserIntervened reports whether the user has typed anything other than watch commands. Until then, the scenario's
+// steps run automatically.
 func (r *Run) Acted() bool {
 	return slices.ContainsFunc(r.Acts, func(a Act) bool { return a.Client == nil && a.Run != ctrlC && !Watches(a.Run) })
 }
 
-// begin types a command. If another one still runs in the terminal, it gets a second one.
+// startCommand starts the action's command. If another command is still running, the new one gets its own terminal.
 func (r *Run) begin(a Act) {
 	enter := r.run.Type
 	if r.Drill.open() {
@@ -190,21 +198,21 @@ func (r *Run) begin(a Act) {
 			typed.Read(kept.Input)
 			return line, more
 		}
-	case r.Drill.open() || a.Input != "" || a.Interrupt != nil: // as when the session of a drill is replayed for its grade
+	case r.Drill.open() || a.Input != "" || a.Interrupt != nil: // for example, when a drill session is replayed for grading
 		typed.Again(a.Line)
 	}
 }
 
-// output is the terminal of a command.
+// commandOutput is the io.Writer for a typed command's stdout or stderr.
 type output struct {
 	*Run
 	of   *runner.Typed
-	errs bool // it is the standard error
+	errs bool // true for stderr, false for stdout
 }
 
 func (o *output) Write(text []byte) (int, error) {
 	switch {
-	case !slices.Contains(o.typed, o.of): // it was typed before done: the terminal is closed
+	case !slices.Contains(o.typed, o.of): // the command was typed before "done", which closed its terminal
 		return len(text), nil
 	case o.Terminal != nil && o.errs:
 		return o.Terminal.Stderr.Write(text)
@@ -218,7 +226,7 @@ func (o *output) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// working returns the last command that is still running; nil: none is.
+// runningCommand returns the most recent command that is still running, or nil.
 func (r *Run) working() *runner.Typed {
 	for _, t := range slices.Backward(r.typed) {
 		if !t.Done() {
@@ -228,24 +236,26 @@ func (r *Run) working() *runner.Typed {
 	return nil
 }
 
-// Said returns the output of the latest command since the last call, if no terminal is attached.
+// TakeOutput returns the last command's output since the previous call. Output is buffered only if no terminal is
+// attached.
 func (r *Run) Said() string {
 	text := printable.Text(r.said.String())
 	r.said.Reset()
 	return text
 }
 
-// Aside returns the last line of output of an earlier command that still runs, since the last call.
+// TakeBackgroundOutput returns the last line that an earlier, still running command has printed since the previous
+// call.
 func (r *Run) Aside() string {
 	text := printable.Line(r.aside)
 	r.aside = ""
 	return text
 }
 
-// Busy reports whether the latest command still runs.
+// Busy reports whether the last command is still running.
 func (r *Run) Busy() bool { return len(r.typed) > 0 && !r.typed[len(r.typed)-1].Done() }
 
-// Exit returns the exit status of the latest command; -1: it has not ended.
+// ExitStatus returns the exit status of the last command, or -1 if it is still running.
 func (r *Run) Exit() int {
 	if len(r.typed) == 0 {
 		return 0
@@ -253,10 +263,10 @@ func (r *Run) Exit() int {
 	return r.typed[len(r.typed)-1].Exit()
 }
 
-// Shell is the shell that is typed into.
+// Shell returns the administrator's shell, in which typed commands run.
 func (r *Run) Shell() *shell.Session { return r.run.Session(spec.Admin) }
 
-// Place is the machine and the directory of the prompt; "": the administrator's home.
+// PromptLocation returns the machine and directory to show in the prompt, or "" in the administrator's home directory.
 func (r *Run) Place() string {
 	machine, dir := r.Shell().At()
 	if machine == spec.Admin && dir == "~" {
@@ -265,7 +275,7 @@ func (r *Run) Place() string {
 	return machine + ":" + dir + " "
 }
 
-// Over reports whether nothing more can be typed at the prompt: the shell was left, or the drill is over.
+// PromptClosed reports whether the prompt accepts no more input, because the shell has exited or the drill is over.
 func (r *Run) Over() bool {
 	if r.Drill != nil {
 		return r.Drill.Over || r.Drill.Played.Over()

@@ -10,14 +10,14 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Receive does what a real client has just done, and gives the message its time. Unlike a typed command, it does not
-// stop the scenario's steps, and the future stays for a while: see forecast.
+// Receive timestamps and applies a message from a real client. Unlike a typed command, it does not suspend the
+// scenario's steps, and the precomputed future is kept for a while; see forecast.
 func (s *Session) Receive(m *gateway.Message) {
 	m.At = max(s.Now(), time.Nanosecond)
 	s.perform(Act{At: m.At, Client: m}, nil)
 }
 
-// receive performs the act of a real client.
+// receive applies an action that came from a real client.
 func (r *Run) receive(a Act) {
 	r.reach(a.At)
 	r.Acts, r.seen = append(r.Acts, a), nil
@@ -25,13 +25,13 @@ func (r *Run) receive(a Act) {
 	r.Advance(a.At, never)
 }
 
-// Clients returns the real clients of the run.
+// Clients returns the real clients that are connected to the run.
 func (r *Run) Clients() *gateway.Clients { return r.run.Clients() }
 
-// Received returns all that real clients have done so far. The caller must not change the list.
+// Received returns all messages from real clients so far. The caller must not modify the slice.
 func (r *Run) Received() []*gateway.Message { return r.run.Received() }
 
-// Refuses reports whether a real client that dials a simulated address now is refused.
+// Refuses reports whether a connection from a real client to the simulated address would currently be refused.
 func (r *Run) Refuses(address string) bool { return r.run.Cluster.Machine(spec.Admin).Refuses(address) }
 
 // SameAddress reports whether two addresses or URLs name the same port of the same machine.
@@ -42,7 +42,7 @@ func (r *Run) SameAddress(a, b string) bool {
 	return errA == nil && errB == nil && portA == portB && m != nil && m == r.run.Cluster.Machine(hostB)
 }
 
-// Rest returns the time until the next event.
+// TimeToNextEvent returns the virtual time until the next event, or an hour if none is scheduled.
 func (r *Run) Rest() time.Duration {
 	if at, more := r.run.NextAt(); more {
 		return r.passed() + at - r.Now()
@@ -50,39 +50,39 @@ func (r *Run) Rest() time.Duration {
 	return time.Hour
 }
 
-// Begun returns the steps and typed commands that have begun. It skips as many as the caller knows already.
+// StartedSteps returns the steps and typed commands that have started, omitting the first known entries.
 func (r *Run) Begun(known int) []runner.StepResult { return r.run.Begun(known) }
 
-// TypeBeside is Type, but the scenario's steps go on.
+// TypeAlongsideSteps is like Type, but lets the scenario's steps continue.
 func (s *Session) TypeBeside(command string) {
 	if s.Type(command); len(s.LeftBehind()) > 0 {
 		s.Follow()
 	}
 }
 
-// Conclude plays the rest of the scenario, and judges its steps and, with Options.Judged, its expectations. After that,
-// the session can only be closed.
+// RunToEnd runs the rest of the scenario and checks its steps and, with Options.CheckExpectations, its expectations.
+// Afterward, the session can only be closed.
 func (s *Session) Conclude() *runner.Result {
 	result, err := s.run.Conclude(s.Scenario.Duration)
 	must(err)
 	return result
 }
 
-// forecast says how the future was played. An operator sends a request every second or two, and each shifts the run a
-// little. The future cannot be played anew for each, so it is kept as a forecast for a few seconds, unless a client
-// begins a change.
+// forecast records when the precomputed future was simulated. An operator sends a request every second or two, and each
+// request shifts the run slightly. Simulating the future again each time is too expensive, so it is kept as a forecast
+// for a few seconds, unless a client starts a write.
 type forecast struct {
-	made    time.Duration // when the future was begun
-	changes int           // how many real clients had begun by then
-	before  *story.Run    // the forecast before, which stands until the next is there; nil: there is none
+	made    time.Duration // the time at which the future run was started
+	changes int           // the number of writes that real clients had started by then
+	before  *story.Run    // the previous forecast, used until the next one is ready; nil if there is none
 }
 
-// exact reports whether the future has all that real clients have done so far.
+// futureIsExact reports whether the future run includes every action so far, including those of real clients.
 func (s *Session) exact() bool { return s.future != nil && len(s.future.Acts) == len(s.Acts) }
 
-// renew drops a forecast that is out of date.
+// dropStaleForecast discards the forecast if it is out of date.
 func (s *Session) renew() {
-	const recent = 10 * time.Second // chosen: five renewals of a lease
+	const recent = 10 * time.Second // A heuristic: five Lease renewals.
 	switch {
 	case s.future == nil || s.exact():
 	case s.foresaw.changes != len(s.Clients().Changes):
@@ -93,8 +93,8 @@ func (s *Session) renew() {
 	}
 }
 
-// Forecast returns the future as it was played a few seconds ago, if real clients have sent requests since; nil: Report
-// has all that is known.
+// Forecast returns the future as simulated a few seconds ago, if real clients have sent requests since then. It returns
+// nil if Report already contains everything that is known.
 func (s *Session) Forecast() *story.Run {
 	switch {
 	case s.Ahead() == 0:
@@ -105,5 +105,5 @@ func (s *Session) Forecast() *story.Run {
 	return nil
 }
 
-// Digest returns the digest of the run so far. A saved session has the same when it is replayed.
+// Digest returns the digest of the run's trace so far. Replaying a saved session produces the same digest.
 func (r *Run) Digest() string { return r.run.Kernel.Trace().Digest() }

@@ -19,24 +19,24 @@ import (
 	"ksim/sim/userland/bash"
 )
 
-// What a command does, as far as its text tells. Of several, the worst comes first.
+// The possible effects of a command, judged from its text alone. Lower values are more invasive.
 const (
-	acts    = iota // it may change something
-	watches        // it prints what is there, and changes as they happen, until somebody stops it
-	reads          // it only prints what is there
+	acts    = iota // the command may change something
+	watches        // the command prints the current state and streams changes until it is interrupted
+	reads          // the command only prints the current state
 )
 
-// Reads reports whether a command only prints what is there, as kubectl get does. Commands that ksim does not know to
-// be harmless do not, nor does anything that writes a file.
+// IsReadOnly reports whether a command only prints the current state, as kubectl get does. It returns false for
+// commands that ksim does not know to be harmless, and for anything that writes a file.
 func Reads(command string) bool { return doing(command) == reads }
 
-// Watches reports whether a command prints changes as they happen, as kubectl get -w does, and changes nothing.
+// IsWatch reports whether a command streams changes without modifying anything, as kubectl get -w does.
 func Watches(command string) bool { return doing(command) == watches }
 
 //go:embed programs.yaml
 var programsText []byte
 
-// programs returns a pattern for the commands that do each of these; the first that fits counts.
+// effectPatterns returns one command pattern per effect, indexed by effect. The first pattern that matches wins.
 var programs = sync.OnceValue(func() []*regexp.Regexp {
 	var lists struct{ Acts, Watches, Reads []string }
 	must(yaml.UnmarshalStrict(programsText, &lists))
@@ -44,11 +44,11 @@ var programs = sync.OnceValue(func() []*regexp.Regexp {
 	return []*regexp.Regexp{acts: one(lists.Acts), watches: one(lists.Watches), reads: one(lists.Reads)}
 })
 
-// valued are flags before a verb whose value is an argument of its own.
+// flagsWithValue lists the flags that can precede a subcommand and take their value as a separate argument.
 var valued = []string{"-n", "--namespace", "--context", "--kubeconfig", "-s", "--server", "--endpoints", "--cacert",
 	"--cert", "--key", "-w", "--write-out"}
 
-// doing reads a script. Its worst part counts.
+// scriptEffect parses a shell script and returns the most invasive effect of any command in it.
 func doing(script string) int {
 	file, err := bash.Parse(script, nil)
 	if err != nil || len(file.Stmts) == 0 {
@@ -72,13 +72,14 @@ func doing(script string) int {
 	return worst
 }
 
-// writes reports whether a redirection may change a file.
+// redirectWritesFile reports whether a redirection may modify a file.
 func writes(r *syntax.Redirect) bool {
 	to, _ := literal(r.Word)
 	return r.Op != syntax.RdrIn && r.Op != syntax.DplOut && to != "/dev/null"
 }
 
-// literal returns a word without its quotes; known is false if only the shell can tell what it stands for.
+// literalValue returns a shell word with its quotes removed. known is false if the value depends on expansion at run
+// time.
 func literal(word *syntax.Word) (plain string, known bool) {
 	plain, err := expand.Literal(&expand.Config{NoUnset: true, ProcSubst: func(*syntax.ProcSubst) (string, error) {
 		return "", errors.ErrUnsupported
@@ -86,10 +87,10 @@ func literal(word *syntax.Word) (plain string, known bool) {
 	return plain, err == nil
 }
 
-// calls tells what a program does with its arguments.
+// callEffect returns the effect of one simple command, judged from its program and arguments.
 func calls(call *syntax.CallExpr) int {
 	var words []string
-	all := true // are known
+	all := true // whether all arguments are literals
 	for _, arg := range call.Args {
 		word, known := literal(arg)
 		all = all && known
@@ -99,7 +100,7 @@ func calls(call *syntax.CallExpr) int {
 		words = words[1:]
 	}
 	if len(words) == 0 {
-		return acts // a variable is set
+		return acts // the statement only assigns a variable
 	}
 	name, args := words[0], words[1:]
 	switch {
@@ -119,20 +120,23 @@ func calls(call *syntax.CallExpr) int {
 		}
 	}
 	fits := func(p *regexp.Regexp) bool { return p.MatchString(name + flags) }
-	return max(slices.IndexFunc(programs(), fits), acts) // if none fits, it may change something
+	return max(slices.IndexFunc(programs(), fits), acts) // an unrecognized command may change something
 }
 
-// Editor has somebody change a text, in a file with that name. program is the editor that they asked for.
+// Editor lets the user edit text in a file with the given name, and returns the result. program is the editor that the
+// user asked for.
 type Editor func(program, name, text string) (string, error)
 
-// editing is a command that opens an editor. Its texts have $1 and $2 for parts of the command.
+// editorCommand describes a kind of command that opens an editor. Its strings can refer to submatches of the pattern as
+// $1, $2 and so on.
 type editing struct {
 	command       *regexp.Regexp
 	program, file string
-	reads, writes string // two commands that do without: one prints the text, and one takes another as a here-document
+	reads, writes string // non-interactive equivalents: one prints the text, the other writes it from a here-document
 }
 
-// editors are the commands that open an editor: for an object, and for a file, which may be on another machine.
+// editorCommands lists the commands that open an editor: one for API objects, and one for files, which may be on
+// another machine.
 var editors = []editing{
 	{regexp.MustCompile(`^(?:KUBE_EDITOR=['"]?(\w+)['"]? +)?((?:kubectl|k) +edit [^|&;<>]+)$`),
 		"$1", "kubectl-edit.yaml", "KUBE_EDITOR=cat $2", "KUBE_EDITOR='cat >' $2"},
@@ -140,8 +144,8 @@ var editors = []editing{
 		"$2", "$3", "${1}cat $3", "${1}tee $3 > /dev/null"},
 }
 
-// Edited opens the editor for a command that needs one, and returns a command that makes the same change without it, so
-// that it can be replayed. Other commands are returned as they are. "": there is nothing to type, and said tells why.
+// ResolveEdit opens the editor for a command that needs one, and returns an equivalent non-interactive command that can
+// be replayed. Other commands are returned unchanged. If there is nothing to run, typed is "" and message explains why.
 func (s *Session) Edited(at time.Duration, command string, edit Editor) (typed, said string) {
 	line := strings.TrimSpace(command)
 	i := slices.IndexFunc(editors, func(e editing) bool { return e.command.MatchString(line) })
@@ -151,12 +155,12 @@ func (s *Session) Edited(at time.Duration, command string, edit Editor) (typed, 
 	e := editors[i]
 	part := func(of string) string { return e.command.ReplaceAllString(line, of) }
 	program := cmp.Or(part(e.program), s.Shell().Variable("KUBE_EDITOR"), s.Shell().Variable("EDITOR"))
-	if program != "" && !slices.Contains([]string{"vi", "vim", "nano"}, program) { // it needs no person, such as sed
+	if program != "" && !slices.Contains([]string{"vi", "vim", "nano"}, program) { // a non-interactive editor, such as sed
 		return command, ""
 	}
 	var out, errs strings.Builder
 	status := s.look(at, part(e.reads), &shell.Live{Stdout: &out, Stderr: &errs})
-	if status != 0 && !strings.Contains(errs.String(), "No such file or directory") { // else it is new
+	if status != 0 && !strings.Contains(errs.String(), "No such file or directory") { // a missing file is not an error: the editor creates it
 		return "", strings.TrimSpace(errs.String())
 	}
 	after, err := edit(program, part(e.file), out.String())
@@ -164,7 +168,7 @@ func (s *Session) Edited(at time.Duration, command string, edit Editor) (typed, 
 	case err != nil:
 		return "", "Nothing was changed: " + err.Error()
 	case after == out.String():
-		return "", "Edit cancelled, no changes made." // as kubectl edit says
+		return "", "Edit cancelled, no changes made." // the same message as kubectl edit
 	}
 	if after != "" && !strings.HasSuffix(after, "\n") {
 		after += "\n"

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Looking at the cluster begins no new try. Whatever may change something does, also where it hides in a script.
+// Read-only commands do not start a new branch. Any command that may change something does, even when it is nested in a
+// script.
 func TestWhatOnlyReads(t *testing.T) {
 	for _, command := range []string{
 		"k get pods -A -owide", "kubectl -n kube-system logs etcd-cp-1 --tail 5", "kubectl get -f web.yaml",

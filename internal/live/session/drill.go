@@ -13,26 +13,26 @@ import (
 	"ksim/sim"
 )
 
-// Drill is the drill of a run. Time zero of the run is when the prompt opened. After "done", the hidden part of the
-// scenario runs, and the drill is graded. From then on, any command may be typed, and no cause is hidden.
+// Drill holds the drill state of a run. Time zero is when the prompt opened. After "done", the hidden part of the
+// scenario runs and the drill is graded. From then on, any command is allowed and no causes are hidden.
 type Drill struct {
 	Played *drill.Drill
-	Over   bool          // done was typed, or the time is up
-	Done   time.Duration // the time of that
-	Result *drill.Result // nil: it is not graded yet
-	After  *story.Run    // what happened after done, once it is graded
-	News   bool          // the grade was not shown yet
-	Wrong  string        // in how the drill begins; "": nothing
+	Over   bool          // the user typed "done", or the time limit was reached
+	Done   time.Duration // the time at which the prompt closed
+	Result *drill.Result // the grade; nil until the drill is graded
+	After  *story.Run    // the report of what happened after "done"; nil until the drill is graded
+	News   bool          // the grade has not been shown yet
+	Wrong  string        // describes a problem with the drill's initial state; "" if there is none
 
-	Kept    string // the file that has what was typed; "": none
-	NotHere string // why that is not in the current folder; "": it is
+	Kept    string // the file in which the typed commands were saved; "" if there is none
+	NotHere string // why the file could not be saved in the current directory; "" if it was
 
 	first  sim.EventID    // the last event before the prompt opened
-	last   sim.EventID    // the last event before it was closed
-	before *runner.Result // of the parts that have ended
+	last   sim.EventID    // the last event before the prompt closed
+	before *runner.Result // the combined result of the phases that have ended
 }
 
-// openDrill plays a drill until its prompt opens.
+// openDrill runs a drill up to the point where its prompt opens.
 func (s *Session) openDrill() (*Run, error) {
 	d, err := drill.Open(s.Scenario, drill.Options{Seed: &s.options.Seed, Student: s.options.Student,
 		Progress: s.progress})
@@ -47,14 +47,16 @@ func (s *Session) openDrill() (*Run, error) {
 	return r, nil
 }
 
-// Hides reports whether causes are hidden, as the drill is not graded yet; a sealed one never is.
+// HidesCauses reports whether causes are hidden because the drill has not been graded yet. A sealed drill is never
+// graded here.
 func (d *Drill) Hides() bool { return d != nil && d.Result == nil }
 
-// open reports whether somebody can type at the prompt of the drill.
+// isOpen reports whether the drill's prompt accepts input.
 func (d *Drill) open() bool { return d != nil && !d.Over }
 
-// redact removes from a report what happened before the prompt opened. Until the drill is graded, it also removes what
-// only an observer knows: faults, which controllers and schedulers really lead, and why requests were refused.
+// redact removes everything that happened before the prompt opened from a report. Until the drill is graded, it also
+// removes what an administrator could not see: faults, the active controller managers and schedulers, and why requests
+// were refused.
 func (d *Drill) redact(run *story.Run) {
 	begins(run, d.first)
 	if d.Result != nil {
@@ -77,7 +79,8 @@ func (d *Drill) redact(run *story.Run) {
 	}
 }
 
-// begins removes the events up to one from the story of a run. Some of them may have the time at which the run begins.
+// hideEventsUpTo hides all events up to and including the given one from a run's report. It uses event IDs because some
+// of those events may share the run's start time.
 func begins(run *story.Run, before sim.EventID) {
 	for i := range run.Trace {
 		if e := &run.Trace[i]; e.Seq <= before {
@@ -86,7 +89,7 @@ func begins(run *story.Run, before sim.EventID) {
 	}
 }
 
-// answers runs a command of the drill itself, such as hint; false: it is none.
+// handleDrillCommand runs a drill command such as hint, and reports whether command was one.
 func (r *Run) answers(command string) bool {
 	if !r.Drill.open() {
 		return false
@@ -96,32 +99,32 @@ func (r *Run) answers(command string) bool {
 	return answered
 }
 
-// nextPart begins the next part of a drill if the current one is over.
+// advanceDrillPhase starts the drill's next phase if the current one is over.
 func (r *Run) nextPart() {
 	d := r.Drill
-	if d.open() && d.Played.Over() && !(d.Played.Session().Closed() && r.Busy()) { // after "exit", the shell ends first
+	if d.open() && d.Played.Over() && !(d.Played.Session().Closed() && r.Busy()) { // after "exit", wait for the shell to finish first
 		r.endPrompt()
 	}
-	if d.Hides() && d.Over && r.run.Ended() && !r.run.Scenario.Sealed() { // only the teacher may know
+	if d.Hides() && d.Over && r.run.Ended() && !r.run.Scenario.Sealed() { // only the teacher may see the grade of a sealed drill
 		r.judge()
 	}
 }
 
-// endPrompt closes the prompt and begins the hidden part of the scenario.
+// endPrompt closes the prompt and starts the hidden part of the scenario.
 func (r *Run) endPrompt() {
 	d := r.Drill
 	if d.Done = r.Now(); d.Played.Ended() {
-		d.Played.Answer("done") // it comes by itself at the time limit
+		d.Played.Answer("done") // "done" is implied when the time limit is reached
 	}
 	d.before, d.last = r.soFar(), sim.EventID(r.run.Kernel.Trace().Len())
 	must(d.Played.Close(0))
 	d.Over, r.typed = true, nil
 }
 
-// forever is the length of the part after the grade. chosen: longer than anybody watches.
+// forever is the length of the phase after grading. A heuristic: longer than anyone would keep a session open.
 const forever = 100 * 365 * 24 * time.Hour
 
-// judge grades the drill. After that, any command may be typed.
+// grade grades the drill. Afterward, any command may be typed.
 func (r *Run) judge() {
 	d := r.Drill
 	d.before = r.soFar()
@@ -136,10 +139,11 @@ func (r *Run) judge() {
 	must(r.run.Next(runner.Part{Length: forever}))
 }
 
-// passed returns how long the run had lasted when its current part began. Only drills have several.
+// phaseOffset returns the time from the start of the run to the start of its current phase. Only drills have more than
+// one phase.
 func (r *Run) passed() time.Duration { return r.run.Start.Sub(r.start) }
 
-// soFar returns what has happened in all parts of the run, with times since its start.
+// resultSoFar returns the combined result of all phases of the run, with times relative to the run's start.
 func (r *Run) soFar() *runner.Result {
 	whole, passed, now := r.run.SoFar(), r.passed(), r.Now()
 	whole.Duration = runner.Seconds(now)
@@ -154,7 +158,7 @@ func (r *Run) soFar() *runner.Result {
 		for j := range spells {
 			s := &spells[j]
 			if s.From, s.To = s.From+passed, s.To+passed; s.Open {
-				s.To = now // nothing has happened since the last event
+				s.To = now // the interval is still open: nothing has changed since the last event
 			}
 		}
 	}
@@ -173,7 +177,8 @@ func (r *Run) soFar() *runner.Result {
 	return whole
 }
 
-// Answer answers the words that a drill knows besides commands and that change nothing: task, status, help, why.
+// AnswerDrillQuery handles the drill's read-only commands: task, status, help and why. answered is false for any other
+// line.
 func (r *Run) Answer(line string) (text string, answered bool) {
 	line, _, _ = strings.Cut(strings.Join(strings.Fields(line), " "), " #")
 	switch d := r.Drill; {
@@ -181,7 +186,7 @@ func (r *Run) Answer(line string) (text string, answered bool) {
 		return "", false
 	case d.Over && slices.Contains([]string{"hint", "done", "status"}, line):
 		return "You were done at " + scenario.Clock(d.Done) + ". u goes back to before that.", true
-	case d.Over && line != "task", line == "hint", line == "done": // hint and done are acts
+	case d.Over && line != "task", line == "hint", line == "done": // hint and done are recorded as actions
 		return "", false
 	default:
 		return d.Played.Answer(line)

@@ -10,17 +10,18 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// horizons are how far the future is played in turn. In the first minute a lost node becomes NotReady; seven minutes
-// later its pods are replaced; after thirty, what has not ended by itself needs somebody.
+// horizons are the successive distances to which the future is simulated. A failed node becomes NotReady within the
+// first minute, and its pods are replaced within seven. Whatever has not recovered after thirty minutes needs manual
+// repair.
 var horizons = []time.Duration{time.Minute, 7 * time.Minute, FarSighted + time.Minute, 30 * time.Minute}
 
-// FarSighted is how far the future must be known before NEXT lists what is still wrong at its end. chosen: half of what
-// is played, so that these lines come early, and stay while time passes.
+// MinLookahead is how far the future must be known before the NEXT panel lists the problems that remain at its end. A
+// heuristic: half of the longest horizon, so that these lines appear early and stay while time passes.
 const FarSighted = 15 * time.Minute
 
-// Prepare plays the future, and prepares a run for the next act at a time, while the user looks at the screen. It stops
-// when enough returns true, which it asks about every thousand events, and goes on from there the next time. done:
-// nothing is left to do. After an act, the future is made anew.
+// Prepare does background work while the user is idle: it simulates the future and readies a spare run for an action at
+// the given time. It calls shouldStop about every thousand events, pauses if that returns true, and resumes there on
+// the next call. It returns true if no work is left. Any user action invalidates the future.
 func (s *Session) Prepare(at time.Duration, enough func() bool) (done bool) {
 	s.renew()
 	if s.work == nil {
@@ -29,7 +30,7 @@ func (s *Session) Prepare(at time.Duration, enough func() bool) (done bool) {
 		}
 		s.work, s.end = iter.Pull(func(yield func(bool) bool) {
 			defer func() {
-				if r := recover(); r != nil && r != runner.ErrInterrupted { // nobody needs the work any more
+				if r := recover(); r != nil && r != runner.ErrInterrupted { // ErrInterrupted only means that the work was canceled
 					panic(r)
 				}
 			}()
@@ -45,20 +46,22 @@ func (s *Session) Prepare(at time.Duration, enough func() bool) (done bool) {
 	return !more && s.prepared(at)
 }
 
-// prepared reports whether the future is known far enough, and the spare run is near a time.
+// isPrepared reports whether the future is known far enough ahead, the spare run is close to the given time, and the
+// advice is current.
 func (s *Session) prepared(at time.Duration) bool {
-	return s.Ahead() >= s.most()*2/3 && // so that the future is not prolonged all the time
+	return s.Ahead() >= s.most()*2/3 && // two thirds is enough, so that the future is not extended constantly
 		s.ready(at) && s.timely()
 }
 
-// most is how far the future can be known: in a drill until the prompt closes, because what follows is hidden.
+// maxLookahead returns how far ahead the future may be simulated. In a drill, the limit is the closing of the prompt,
+// because what follows is hidden.
 func (s *Session) most() time.Duration {
 	most := horizons[len(horizons)-1]
 	if s.large() {
 		most = horizons[1]
 	}
 	if s.Drill != nil && s.Drill.Over && s.Scenario.Sealed() {
-		return 0 // nothing comes after done
+		return 0 // a sealed drill shows nothing after "done"
 	}
 	if s.Drill.open() {
 		most = min(max(s.Drill.Played.Limit()-s.Now()-time.Second, 0), most)
@@ -66,10 +69,10 @@ func (s *Session) most() time.Duration {
 	return most
 }
 
-// large reports whether a cluster is so large that half an hour of it takes seconds to play, and much memory. Then less
-// of the future is played, and no commands are tried.
+// isLargeCluster reports whether simulating half an hour of the cluster would take seconds and a lot of memory. For
+// such clusters, the lookahead is shorter and no repairs are tried.
 func (s *Session) large() bool {
-	const many = 200 // workers. chosen: seven minutes of those take about a second
+	const many = 200 // A heuristic: seven minutes with this many workers take about a second to simulate.
 	return len(s.Scenario.Spec.Workers) > many
 }
 
@@ -95,12 +98,12 @@ func (s *Session) prepare(at time.Duration) {
 	}
 }
 
-// ready reports whether the spare run is near a time.
+// spareIsReady reports whether the spare run is less than a minute before the given time.
 func (s *Session) ready(at time.Duration) bool {
 	return s.spare.leadsTo(s.Acts, at) && at-s.spare.Now() < time.Minute
 }
 
-// Ahead returns how long after the present the future is known.
+// Lookahead returns how far beyond the current time the future has been simulated.
 func (s *Session) Ahead() time.Duration {
 	if s.future == nil || s.future.seen == nil {
 		return 0
@@ -108,7 +111,7 @@ func (s *Session) Ahead() time.Duration {
 	return max(s.future.seen.Duration-s.Now(), 0)
 }
 
-// Report describes the run up to the present, and beyond it as far as the future is known.
+// Report describes the run up to the current time, and beyond it as far as the future is known.
 func (s *Session) Report() *story.Run {
 	if s.Ahead() > 0 && s.exact() {
 		return s.future.seen
@@ -116,7 +119,7 @@ func (s *Session) Report() *story.Run {
 	return s.Run.Report()
 }
 
-// drop forgets the future, and what was undone, because the user does something.
+// invalidateFuture discards the precomputed future, the advice and the redo stack. It is called when the user acts.
 func (s *Session) drop() {
 	if s.work != nil {
 		s.end()
@@ -126,23 +129,23 @@ func (s *Session) drop() {
 	s.Advice, s.advised, s.future, s.undone, s.foresaw = nil, -1, nil, nil, forecast{}
 }
 
-// Advice is the command after which all is well soonest, found by trying.
+// Advice is the repair that restored the cluster fastest in trial runs.
 type Advice struct {
 	Repair
-	Part  string        // of the trouble that ends, as a sentence says it; "": all does
-	After time.Duration // how long after the command; 0 for a part that is as it should be already
+	Part  string        // a clause naming what recovers, such as "requests succeed"; "" if everything does
+	After time.Duration // time from the command to the recovery; 0 if that part is already healthy
 }
 
-// trial is how a run went on after a command, or without one.
+// trial is the outcome of a trial run with one repair, or with none.
 type trial struct {
 	Repair
 	*story.Recovery
 }
 
-// timely reports whether the advice is for the present. A second later, chance can give the same command another
-// result, so older advice is kept only while the clock runs, and until the story tells of something new.
+// adviceIsCurrent reports whether the advice applies to the current time. The same command can have a different result
+// a second later, so older advice is kept only while the clock is running and no new event has been reported.
 func (s *Session) timely() bool {
-	const recent = 5 * time.Second // chosen: a playing clock would have it tried again and again
+	const recent = 5 * time.Second // A heuristic: avoids repeating the trials constantly while the clock runs.
 	if s.advised < 0 || s.Now()-s.advised >= recent || !s.Running && s.Now() != s.advised {
 		return false
 	}
@@ -150,7 +153,7 @@ func (s *Session) timely() bool {
 	return len(run.Trace) == 0 || run.Trace[len(run.Trace)-1].T <= run.Start.Add(s.advised)
 }
 
-// advise tries each candidate repair in a run of its own, and keeps the best. It gives no advice in a drill.
+// computeAdvice tries each candidate repair in its own run and keeps the best one. It gives no advice in a drill.
 func (s *Session) advise() {
 	s.advised, s.Advice = s.Now(), nil
 	if s.Drill != nil || s.large() || s.future == nil || s.future.seen == nil {
@@ -167,16 +170,17 @@ func (s *Session) advise() {
 		if slices.Compare(t.rank(), best.rank()) >= 0 {
 			continue
 		}
-		if best, s.Advice = t, t.advice(without, now); t.All != story.Never { // whatever takes longer is no better
+		if best, s.Advice = t, t.advice(without, now); t.All != story.Never { // later trials can stop early, because a slower repair cannot win
 			const settled = 15 * time.Second
 			most = min(most, t.All-now+settled)
 		}
 	}
 }
 
-// begins returns until when a trial must last to say that all is well: by then, requests had begun to fail without it.
+// minTrialEnd returns the earliest time at which a trial may declare success: shortly after requests start to fail
+// without a repair.
 func (s *Session) begins() (last time.Duration) {
-	const late = 20 * time.Second // chosen: a command may put off what happens
+	const late = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
 	for _, t := range s.future.seen.Traffic {
 		for _, spell := range t.Spells {
 			last = max(last, min(spell.From, s.Now()+horizons[1])+late)
@@ -185,17 +189,18 @@ func (s *Session) begins() (last time.Duration) {
 	return last
 }
 
-// try plays on with a command, until all is well after that moment, or no longer than most.
+// tryRepair runs a repair in a new run that starts at now. The trial lasts at least until minEnd and stops once the
+// cluster has recovered, or after maxDuration.
 func (s *Session) try(repair Repair, now, least, most time.Duration) *trial {
 	r := s.play(nil, s.Acts, now)
 	defer r.close()
 	r.types(repair.Command)
-	const step = 20 * time.Second // chosen: a look costs as much as a few seconds of a small cluster
+	const step = 20 * time.Second // A heuristic: building a report costs as much as simulating a few seconds of a small cluster.
 	for to := max(now+step, least); ; to += step {
 		r.Advance(min(to, now+most), never)
 		seen := r.Report()
 		t := &trial{repair, story.Recovered(seen)}
-		runs := func(s runner.StepResult) bool { return s.Ended == 0 } // a script may go on to the next machine
+		runs := func(s runner.StepResult) bool { return s.Ended == 0 } // a script that is still running may move on to the next machine
 		well := t.All != story.Never && !slices.ContainsFunc(seen.Steps, runs)
 		if well || to >= now+most {
 			if !well {
@@ -206,12 +211,13 @@ func (s *Session) try(repair Repair, now, least, most time.Duration) *trial {
 	}
 }
 
-// rank orders trials; a lexicographically smaller rank is better. Users count first, then applications, then the rest.
-// Among equals the cheaper repair wins, and then the shorter command, so that doing nothing beats a useless repair.
+// rank returns a trial's sort key; a lexicographically smaller key is better. Users matter most, then applications,
+// then everything else. Ties go to the cheaper repair and then to the shorter command, so that doing nothing beats a
+// useless repair.
 func (t *trial) rank() []int {
-	// A heuristic: chance alone makes differences of this size.
+	// A heuristic: random variation alone causes differences of this size.
 	const resolution = 5 * time.Second
-	// A heuristic: each level of cost must bring the applications back this much sooner.
+	// A heuristic: each cost level must make the applications recover this much sooner.
 	const costPenalty = 30 * time.Second
 	usersNeverRecover := 0
 	if t.Users == story.Never {
@@ -228,7 +234,7 @@ func (t *trial) rank() []int {
 	}
 }
 
-// advice returns what is better after a command than without it; nil: nothing is.
+// advice returns what recovers with this trial's repair but not without it, or nil if nothing does.
 func (t *trial) advice(without *trial, now time.Duration) (a *Advice) {
 	for _, ends := range []struct {
 		part           string
@@ -242,5 +248,5 @@ func (t *trial) advice(without *trial, now time.Duration) (a *Advice) {
 	return a
 }
 
-// In is the flag of kubectl for a namespace, with a space before it.
+// NamespaceFlag returns kubectl's -n flag for a namespace with a leading space, or "" for the default namespace.
 func In(namespace string) string { return strings.TrimSuffix(" -n "+namespace, " -n default") }

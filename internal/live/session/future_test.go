@@ -9,7 +9,7 @@ import (
 	"ksim/internal/scenario"
 )
 
-// Advice is tried again when something has happened: a node has become NotReady between these two looks.
+// Advice is recomputed after a new event: here, a node becomes NotReady between the two checks.
 func TestAdviceIsForThePresent(t *testing.T) {
 	source, err := scenario.Builtin("node-failure")
 	require.NoError(t, err)

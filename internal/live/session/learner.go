@@ -24,18 +24,19 @@ import (
 	"ksim/sim"
 )
 
-// Question is a question about a scenario that is asked before a step.
+// Question is a quiz question that is shown to the learner before a scenario step.
 type Question struct {
 	*scenario.Question
-	At      time.Duration // just before the step
-	Shown   time.Duration // when the run shows the answer
-	Run     *story.Run    // of the whole scenario, which has the answer
+	At      time.Duration // when the question is asked: just before its step
+	Shown   time.Duration // the time at which the run reveals the answer
+	Run     *story.Run    // a complete run of the scenario, from which the answer is taken
 	Correct runner.Answer
-	Answer  learn.Answer // of the learner, with its verdict
+	Answer  learn.Answer // the learner's answer and whether it was correct
 }
 
-// Questions returns what the scenario asks after the session has opened, in that order; nothing in a drill, whose steps
-// are hidden. unfit says which questions the scenario's run does not answer, because of its seed or parameters.
+// Questions returns the scenario's questions that come after the session's start time, in order. It returns none in a
+// drill, whose steps are hidden. unanswerable has an error for each question that the run does not answer with this
+// seed and these parameters.
 func (s *Session) Questions() (all []Question, unfit []error) {
 	if len(s.Scenario.Questions) == 0 || s.Drill != nil {
 		return nil, nil
@@ -47,7 +48,7 @@ func (s *Session) Questions() (all []Question, unfit []error) {
 	return slices.DeleteFunc(all, func(q Question) bool { return q.At < s.options.At }), unfit
 }
 
-// QuestionsOf returns what a scenario asks, with the answers that a whole run of it shows.
+// QuestionsOf returns a scenario's questions, with the answers taken from a complete run of it.
 func QuestionsOf(s *scenario.Scenario, whole *story.Run) (all []Question, unfit []error) {
 	list := learn.Questions(s)
 	for i := range list {
@@ -76,7 +77,7 @@ func QuestionsOf(s *scenario.Scenario, whole *story.Run) (all []Question, unfit 
 	return all, unfit
 }
 
-// Allowed says how the question can be answered, in Markdown: the choices with their numbers.
+// AnswerHint returns Markdown that tells the learner how to answer: the numbered choices, or the format for a time.
 func (q *Question) Allowed() string {
 	if len(q.Choices) == 0 {
 		return "Answer with a time, such as 50s or 2m30s."
@@ -88,7 +89,7 @@ func (q *Question) Allowed() string {
 	return strings.Join(choices, "\n")
 }
 
-// Verdict says whether an answer was right, and what is right.
+// Verdict returns a message that says whether the learner was right and gives the correct answer.
 func (q *Question) Verdict() string {
 	a := q.Answer
 	switch {
@@ -102,7 +103,7 @@ func (q *Question) Verdict() string {
 	return fmt.Sprintf("✗ Not quite. The answer is: %s. You said: %s.", a.Answer, a.Given)
 }
 
-// Explain says why the answer is right, and how it came about in this run.
+// Explain writes the reason for the correct answer and the chain of causes that led to it in this run.
 func (q *Question) Explain(w io.Writer, style story.Style) {
 	story.Markdown(w, style, q.Because)
 	shown := q.Correct.Shown
@@ -112,10 +113,10 @@ func (q *Question) Explain(w io.Writer, style story.Style) {
 	story.Markdown(w, style, fmt.Sprintf("In this run: %s (%s).", shown.Name, story.Clock(time.Duration(shown.T))))
 	links := story.Why(q.Run, shown.Event, false)
 	if len(links) == 0 || links[0].T < q.At || len(links) < 3 && links[len(links)-1].Event.Reason == "Command" {
-		return // what was so before answers nothing, and the question has said what was typed
+		return // skip chains that predate the question or only repeat the command it mentions
 	}
 	if fault := slices.IndexFunc(links, func(l story.Link) bool { return l.Event.Level == sim.Fault }); fault >= 0 {
-		links = links[:fault+1] // what came before that is of the scenario
+		links = links[:fault+1] // causes before the fault are just the scenario's own steps
 	}
 	fmt.Fprintf(w, "  How it came about, the latest first: %s\n", links[0].Event.Object)
 	var text strings.Builder
@@ -124,7 +125,7 @@ func (q *Question) Explain(w io.Writer, style story.Style) {
 	fmt.Fprintln(w, "  "+strings.ReplaceAll(strings.TrimSuffix(text.String(), "\n"), "\n", "\n  "))
 }
 
-// Replay is the command that plays a saved session again.
+// ReplayCommand returns the shell command that replays a session saved in file.
 func (s *Session) Replay(file string) string {
 	if s.Drill == nil {
 		if _, outside := s.copiedFrom(file); len(outside) > 0 {
@@ -136,8 +137,8 @@ func (s *Session) Replay(file string) string {
 	return "ksim drill " + s.word() + " --session " + printable.Quoted(file)
 }
 
-// copiedFrom returns the names by which a saved scenario refers to the cluster's dump or snapshot. A scenario cannot
-// name files outside its folder, so the user has to copy these. They are returned, too, for a command line.
+// copiedFrom returns the names by which a scenario saved in file refers to the cluster's dump or snapshot. A scenario
+// cannot refer to files outside its directory, so the user has to copy those; outside lists them, quoted for a shell.
 func (s *Session) copiedFrom(file string) (names, outside []string) {
 	folder, _ := filepath.Abs(filepath.Dir(file)) // without a working directory, all files count as outside
 	for _, path := range s.Scenario.CopiedFrom() {
@@ -151,17 +152,17 @@ func (s *Session) copiedFrom(file string) (names, outside []string) {
 	return names, outside
 }
 
-// word is what the user calls the scenario, without a time.
+// scenarioArgument returns the scenario's name and settings as a shell-quoted argument, without a time.
 func (s *Session) word() string { return printable.Quoted(With(s.options.Word, s.options.Set)) }
 
-// Keep writes what was typed at the prompt of a drill to a file, and returns its name; "": there is none.
+// SaveDrill writes the commands typed in a drill to a new file and returns its name, or "" if saving failed.
 func (s *Session) Keep() string {
 	s.Drill.Kept, s.Drill.NotHere = KeepAs(cmp.Or(s.options.Student, s.Scenario.Name+"-session"), s.Save())
 	return s.Drill.Kept
 }
 
-// KeepAs writes a text to a new file in the current folder, or to one in the folder for temporary files if that fails;
-// notHere says why. file is "" if both fail.
+// SaveNewFile writes text to a new file in the current directory. If that fails, it uses the temporary directory, and
+// fallbackReason says why. file is "" if both attempts fail.
 func KeepAs(name string, text []byte) (file, notHere string) {
 	file, err := writeNew(name, text)
 	if err != nil {
@@ -171,7 +172,7 @@ func KeepAs(name string, text []byte) (file, notHere string) {
 	return file, notHere
 }
 
-// HandIn says what to do after a sealed drill, whose grade only the teacher sees.
+// HandInMessage tells the learner what to do after a sealed drill, whose grade only the teacher sees.
 func (s *Session) HandIn() string {
 	if s.options.Exam != "" && s.Drill.Kept != "" {
 		return forExam
@@ -179,10 +180,11 @@ func (s *Session) HandIn() string {
 	return HandIn(s.Drill.Kept, s.Drill.NotHere)
 }
 
-// forExam is said on a page after each drill of an exam. The page of the exam has the file for all of them.
+// examMessage is shown in the browser after each drill of an exam. The exam page offers a single file for all its
+// drills.
 const forExam = "What you typed is kept for the exam. Go back to the exam for the next drill, or to hand in your work."
 
-// HandIn names the file to hand in, as KeepAs has written it.
+// HandInMessage tells the learner which file to hand in, given the results of SaveNewFile.
 func HandIn(file, notHere string) string {
 	if file == "" {
 		return "What you typed cannot be saved here: " + notHere
@@ -190,13 +192,13 @@ func HandIn(file, notHere string) string {
 	return "You are done. Hand in the file " + printable.Quoted(file) + "."
 }
 
-// writeNew writes a text to name.yaml, or to name-2.yaml if that exists, and so on. A file that has the same text
-// already is that one.
+// writeNew writes text to name.yaml or, if that exists, to name-2.yaml and so on. It reuses an existing file that has
+// the same content.
 func writeNew(name string, text []byte) (file string, err error) {
 	file = name + ".yaml"
 	for n := 2; ; n++ {
 		err = files.New(file, text)
-		if there, _ := os.ReadFile(file); string(there) == string(text) { // it was written now, or before
+		if there, _ := os.ReadFile(file); string(there) == string(text) { // the file was just written or already had this content
 			return file, nil
 		} else if !errors.Is(err, fs.ErrExist) {
 			return "", err
@@ -205,7 +207,7 @@ func writeNew(name string, text []byte) (file string, err error) {
 	}
 }
 
-// Examine closes the prompt of a drill, and plays on to the grade.
+// FinishDrill closes the drill's prompt and advances until the drill is graded.
 func (s *Session) Examine() {
 	s.drop()
 	if s.finish(nil); !s.Drill.Over {
@@ -214,20 +216,20 @@ func (s *Session) Examine() {
 	s.Advance(forever, func() bool { return s.Drill.Result != nil })
 }
 
-// Tell prints what happened after done, the grade, what the drill was about, and what to do next.
+// PrintDrillResult prints what happened after "done", the grade, the drill's explanation and suggested next steps.
 func (s *Session) Tell(w io.Writer, style story.Style) {
 	d := s.Drill
 	about := struct {
 		*Drill
-		Missed  []drill.Entry      // what did not hold
-		Mistake *scenario.Solution // a known one that looks like what was typed; nil: none does
-		Typed   []string           // commands
-		Word    string             // what the user calls the scenario
-		How     string             // the command that has opened the drill
-		Replay  string             // the command that plays it again as it was typed
-		Next    uint64             // another seed
-		OnPage  bool               // no command of ksim can be typed there
-		ForExam string             // what to do after a drill of an exam; "": it belongs to none
+		Missed  []drill.Entry      // the checks that failed
+		Mistake *scenario.Solution // a known wrong solution that resembles the typed commands; nil if there is none
+		Typed   []string           // the commands that the learner typed
+		Word    string             // the scenario's name and settings as a command-line argument
+		How     string             // the ksim subcommand that opened the drill
+		Replay  string             // the command that replays the drill as it was typed
+		Next    uint64             // a different seed to try next
+		OnPage  bool               // the drill runs in a browser, where ksim commands cannot be typed
+		ForExam string             // instructions to show after an exam drill; "" outside an exam
 	}{Drill: d, Word: s.word(), How: s.options.Drill, Replay: s.Replay(d.Kept), Next: d.Result.Seed + 1,
 		OnPage: s.options.OnPage}
 	if s.options.Exam != "" {
@@ -244,9 +246,10 @@ func (s *Session) Tell(w io.Writer, style story.Style) {
 	story.Graded(w, d.After, about, style)
 }
 
-// mistake returns the known mistake that looks most like what was typed, if it misses the same; nil: none does.
+// closestMistake returns the known wrong solution that is most similar to the typed commands and fails one of the same
+// checks, or nil.
 func mistake(known []scenario.Solution, missed []drill.Entry, typed string) (nearest *scenario.Solution) {
-	alike := 0.6 // chosen: most of the mistake has been typed, and most of what was typed belongs to it
+	alike := 0.6 // A heuristic: the minimum similarity, at which both scripts mostly consist of the same words.
 	for i, k := range known {
 		share := difflib.NewMatcher(strings.Fields(k.Run), strings.Fields(typed)).Ratio()
 		fits := func(e drill.Entry) bool { return e.Name == k.Fails }

@@ -10,7 +10,7 @@ import (
 	"ksim/internal/scenario"
 )
 
-// What was typed is never lost, and lands in no file but its own.
+// A drill's typed commands are never lost and never overwrite another file.
 func TestSessionsAreKept(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Symlink("outside", "small-session.yaml"))

@@ -12,16 +12,16 @@ import (
 	"ksim/internal/scenario"
 )
 
-// Moment is a parsed link to a session: quorum-loss@7:12?seed=3&outage=2m means the scenario quorum-loss at 7:12, with
-// seed 3 and the parameter outage set to 2m. Only the name is required. Session.Link writes such links.
+// Moment is a parsed link to a session. For example, quorum-loss@7:12?seed=3&outage=2m means the scenario quorum-loss
+// at 7:12, with seed 3 and the parameter outage set to 2m. Only the name is required. Session.Link writes such links.
 type Moment struct {
-	Options         // Word, At, Set and Acts are filled in
-	Timed   bool    // the link has a time
-	OwnSeed *uint64 // nil if the link has no seed
+	Options         // only ScenarioName, At, Set and Actions are filled in
+	Timed   bool    // the link specifies a time
+	OwnSeed *uint64 // the link's seed; nil if it has none
 }
 
-// ScenarioIn returns the name or path of the scenario in a link. If a file has the whole link as its name, the link
-// means that file.
+// ScenarioIn returns the scenario name or path in a link. If the whole link is the name of an existing file, it is
+// returned unchanged.
 func ScenarioIn(link string) string {
 	if _, err := os.Stat(link); err == nil {
 		return link
@@ -82,7 +82,7 @@ func (m *Moment) addSetting(setting string) error {
 
 var percentEscape = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
 
-// unescape decodes the percent escapes of URLs. Any other percent sign stands for itself, as in loss=5%.
+// unescape decodes URL percent escapes. Any other percent sign is left as is, as in loss=5%.
 func unescape(text string) string {
 	return percentEscape.ReplaceAllStringFunc(text, func(escape string) string {
 		plain, _ := url.PathUnescape(escape) // cannot fail: the pattern matches only valid escapes

@@ -20,7 +20,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Repair is a command that may fix the cluster. Whether it does is found out by trying it.
+// Repair is a candidate command for fixing the cluster. A trial run determines whether it works.
 type Repair struct {
 	Command string
 	Summary string // describes a long command; empty if the command is short enough to show
@@ -31,9 +31,9 @@ type Repair struct {
 type repairCost int
 
 const (
-	costNone    repairCost = iota // nothing is lost
-	costReplace                   // pods or configuration files are replaced
-	costRevert                    // a change that somebody wanted is given up
+	costNone    repairCost = iota // the repair loses nothing
+	costReplace                   // the repair replaces pods or configuration files
+	costRevert                    // the repair reverts an intentional change
 )
 
 // repairs returns the commands that are worth trying in the current state of the cluster.
@@ -63,13 +63,13 @@ func (f *repairFinder) add(repair Repair) {
 	}
 }
 
-// The typed commands that undoSteps can reverse.
+// Patterns for the typed commands that undoSteps can reverse.
 var (
 	moveCommand  = regexp.MustCompile(`^(ssh \S+ )?mv (\S*/)([^/\s]+) (\S*/)$`)
 	taintCommand = regexp.MustCompile(`^kubectl taint .*[^-]$`)
 )
 
-// undoSteps moves files back and removes taints that earlier commands added.
+// undoSteps proposes moving files back and removing taints that earlier commands added.
 func (f *repairFinder) undoSteps(steps []runner.StepResult) {
 	for _, step := range steps {
 		command := strings.TrimSpace(step.Command)
@@ -83,7 +83,7 @@ func (f *repairFinder) undoSteps(steps []runner.StepResult) {
 	}
 }
 
-// startMachines powers on all machines that are off and, if there are only a few, each of them alone.
+// startMachines proposes powering on all machines that are off and, if there are only a few, each one individually.
 func (f *repairFinder) startMachines() {
 	const maxSingleStarts = 3 // Each candidate costs a simulation.
 	var off []string
@@ -103,7 +103,7 @@ func (f *repairFinder) startMachines() {
 	}
 }
 
-// clearFaults starts stopped services and heals networks, disks and clocks.
+// clearFaults proposes starting stopped services and healing network, disk and clock faults.
 func (f *repairFinder) clearFaults() {
 	for _, m := range f.world.Machines() {
 		if !m.Up {
@@ -114,7 +114,7 @@ func (f *repairFinder) clearFaults() {
 			case hardware.FaultServiceStopped:
 				f.add(Repair{Command: "ssh " + m.Name + " systemctl start " + fault.Process})
 			case hardware.FaultMachinePaused, hardware.FaultProcessPaused, hardware.FaultCertificateExpired:
-				// "fault heal" does not end these.
+				// "fault heal" does not clear these faults.
 			default:
 				f.add(Repair{Command: "fault heal"})
 			}
@@ -122,7 +122,7 @@ func (f *repairFinder) clearFaults() {
 	}
 }
 
-// repairNodes restarts the kubelets of NotReady nodes on healthy machines, and uncordons nodes.
+// repairNodes proposes restarting the kubelets of NotReady nodes on healthy machines, and uncordoning nodes.
 func (f *repairFinder) repairNodes() {
 	var cordoned []string
 	for _, object := range f.world.Objects(api.Nodes) {
@@ -149,7 +149,7 @@ const disarmScript = "export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379" +
 	"etcdctl defrag --command-timeout=60s; " +
 	"etcdctl alarm disarm"
 
-// disarmEtcd frees space on the first running member that has an alarm, and clears the alarm.
+// disarmEtcd proposes freeing space on the first running etcd member that has an alarm, and clearing the alarm.
 func (f *repairFinder) disarmEtcd() {
 	for _, member := range f.world.Etcd().Members {
 		if member.Up && member.Alarm != "" {
@@ -169,7 +169,8 @@ const renewScript = "kubeadm certs renew all; " +
 	"sleep 30; " +
 	"mv off/*.yaml /etc/kubernetes/manifests/"
 
-// repairControlPlane lets kubeadm rewrite the manifests of components that do not run, and renew certificates.
+// repairControlPlane proposes kubeadm commands that regenerate the manifests of stopped components and renew
+// certificates.
 func (f *repairFinder) repairControlPlane() {
 	if f.cluster.Install != spec.Kubeadm {
 		return
@@ -209,7 +210,8 @@ func (f *repairFinder) repairControlPlane() {
 	}
 }
 
-// repairDeployments rolls back or restarts incomplete Deployments, and scales up those that block a drain.
+// repairDeployments proposes rolling back or restarting Deployments with incomplete rollouts, and scaling up those that
+// block a drain.
 func (f *repairFinder) repairDeployments() {
 	for _, object := range f.world.Objects(api.Deployments) {
 		d := object.(*appsv1.Deployment)

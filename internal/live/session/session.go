@@ -1,13 +1,13 @@
-// Package session is a run that somebody drives: on the screen of ksim play, at a prompt, or from a program.
+// Package session implements an interactive simulation, driven from the ksim play UI, a prompt or a program.
 //
-// Everything that the user does is an Act: a command with its time. A scenario, a seed and a list of acts are the whole
-// state of a session, so going back means to play the scenario again with fewer acts, and a link can hold a session.
+// Every user input is an Action: a command with a timestamp. A scenario, a seed and a list of actions fully determine a
+// session. Rewinding therefore means rerunning the scenario with fewer actions, and a whole session fits in a link.
 //
-// What will happen is not predicted but played (future.go): the same seed gives the same run, so a second run that is
-// ahead of the present shows what comes next, as long as the user does nothing else. It is played in slices while the
-// user looks at the screen.
+// The future is simulated rather than predicted (future.go). Runs are deterministic, so a second run ahead of the
+// current time shows what happens next if the user does nothing. That run advances in short slices while the user is
+// idle.
 //
-// Start reading at Session, then Run. The package knows no screen and no command line.
+// The package contains no UI or command-line code. Start reading at Session, then InteractiveRun.
 package session
 
 import (
@@ -35,72 +35,73 @@ import (
 	"ksim/sim/shell"
 )
 
-// Options say how to open a session.
+// Options configure a new session.
 type Options struct {
 	Seed    uint64
-	Word    string   // the scenario, as the user named it, without time and settings
-	Set     []string // parameters that the user has set: name=value
-	Drill   string   // the command that opens the scenario as a drill: play or drill; "": it is watched
-	Student string   // whose drill it is; "": it is not handed in
-	Exam    string   // that the drill belongs to; "": none
-	OnPage  bool     // of the site: its reader has no command line
-	// Script is true if no person types. Only the shell of a person tells of jobs, and has a history.
+	Word    string   // the scenario name or path as the user gave it, without time or settings
+	Set     []string // parameters set by the user, as name=value
+	Drill   string   // the subcommand that opened the scenario as a drill, play or drill; "" if it is not a drill
+	Student string   // the student taking the drill; "" if the drill is not handed in
+	Exam    string   // the exam that the drill belongs to; "" if there is none
+	OnPage  bool     // the session runs on the website, where the user has no ksim command line
+	// NonInteractive is true if input comes from a script. Only an interactive shell reports job status and keeps a
+	// history.
 	Script bool
-	Untold bool          // nobody asks for Report, so the past of objects is not kept: it would grow for hours
-	Judged bool          // the run follows the scenario's expectations, for Conclude
-	Acts   []Act         // that were done before At
-	At     time.Duration // when the session opens
-	Look   func()        // is called between two events, about every thousandth, to collect garbage; nil: it is not
+	Untold bool          // do not record object history, which would grow for hours; Report must not be called
+	Judged bool          // track the scenario's expectations, so that RunToEnd can check them
+	Acts   []Act         // actions to replay before At
+	At     time.Duration // the virtual time at which the session opens
+	Look   func()        // optional hook for garbage collection, called between events about every thousand events
 }
 
-// Session is a scenario that somebody drives. Its embedded Run is the present.
+// Session is a scenario that a user drives interactively. The embedded InteractiveRun is the current state.
 type Session struct {
 	*Run
-	Scenario *scenario.Scenario // with the parameters that depend on the seed
-	// Advice is the command that repairs what is wrong now; nil: nothing is wrong, nothing that was tried helps, or
-	// commands are still being tried.
+	Scenario *scenario.Scenario // the scenario with its seed-dependent parameters resolved
+	// Advice is the command that repairs the current problem. It is nil if the cluster is healthy, no candidate helps, or
+	// the trials are still running.
 	Advice  *Advice
-	Current *Try // the try that goes on
-	Running bool // time passes by itself, so the advice may be a few seconds old
+	Current *Try // the active branch
+	Running bool // the clock is running, so the advice may be a few seconds old
 	options Options
-	diff    *story.Diff // against the unchanged scenario; nil until Differences is called
-	savedAs string      // the file; "": none
-	left    []*Try      // the other tries, in the order in which they were left
-	undone  []*Try      // to whose ends Redo returns
-	spare   *Run        // stands at a time at which the next act may happen; nil: there is none
-	future  *Run        // is ahead of the present: it shows what happens next if the user does nothing
+	diff    *story.Diff // the comparison with the unmodified scenario; nil until Differences is called
+	savedAs string      // the file that the session was last saved to; "" if there is none
+	left    []*Try      // the inactive branches, in the order in which the user left them
+	undone  []*Try      // the redo stack: Redo returns to the end of the last branch in it
+	spare   *Run        // a run paused near the time of the next likely action; nil if there is none
+	future  *Run        // a run ahead of the current time that shows what happens if the user does nothing
 	foresaw forecast
-	advised time.Duration // when commands were tried for it; -1: not since the last act
+	advised time.Duration // when the advice was computed; -1 if not since the last action
 
-	// The work of Prepare, which is done in slices, between two keys.
-	work   func() (bool, bool) // does the next slice; nil: nothing is begun
+	// State of Prepare's background work, which runs in slices between keystrokes.
+	work   func() (bool, bool) // runs the next slice; nil if no work is in progress
 	end    func()
-	enough func() bool // ends the slice; nil: none is under way
-	rest   func() bool // waits for the next slice; false: nobody needs the work any more
+	enough func() bool // reports whether the current slice should end; nil between slices
+	rest   func() bool // suspends the work until the next slice; returns false if the work was canceled
 }
 
-// New plays a scenario up to its start. With Options.Drill, that is when the prompt of its drill opens. Its errors are
-// those of scenarios.Run.Prepare and drill.Open.
+// New opens a session and runs the scenario up to its start time. With Options.Drill, that is when the drill's prompt
+// opens. New returns any error from preparing the run or opening the drill.
 func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 	scenario, err := scenario.ForSeed(options.Seed)
 	if err != nil {
 		return nil, err
 	}
-	own := *scenario // with the notes of this session
+	own := *scenario // copy the scenario, because the session adds its own notes
 	s := &Session{Scenario: &own, options: options, advised: -1, Current: &Try{}}
 	if s.Run, err = s.start(); err != nil {
 		return nil, err
 	}
 	s.play(s.Run, nil, 0)
 	for _, a := range options.Acts {
-		a.At = s.free(a.At) // somebody may have written the time by hand
+		a.At = s.free(a.At) // a handwritten time may coincide with an event
 		s.perform(a, nil)
 	}
 	s.Advance(options.At, never)
 	return s, nil
 }
 
-// Replayed returns the scenario in which the acts of a session are steps, as Save writes it.
+// ScenarioWithActions returns the scenario with the actions in options turned into steps, as Save would write it.
 func Replayed(sc *scenario.Scenario, options Options) (*scenario.Scenario, error) {
 	s, err := New(sc, options)
 	if err != nil {
@@ -110,7 +111,7 @@ func Replayed(sc *scenario.Scenario, options Options) (*scenario.Scenario, error
 	return scenario.Parse(scenario.Source{Name: sc.Name, Data: s.Save(), Dump: sc.Dump})
 }
 
-// Close ends all runs.
+// Close shuts down all of the session's runs.
 func (s *Session) Close() {
 	s.drop()
 	s.spare.close()
@@ -119,14 +120,15 @@ func (s *Session) Close() {
 
 func never() bool { return false }
 
-// must stops everything if the simulator itself has failed, which is a mistake in this program.
+// must panics if err is not nil. It is used for errors that can only come from a bug in the simulator.
 func must(err error) {
 	if err != nil {
 		panic(err)
 	}
 }
 
-// take returns a run that stands at a time, with the acts before it. It uses the spare run if that is not too far.
+// runAt returns a run at the given time with all earlier actions applied. It reuses the spare run if that has not gone
+// past them.
 func (s *Session) take(acts []Act, to time.Duration) *Run {
 	var r *Run
 	if s.spare.leadsTo(acts, to) {
@@ -135,7 +137,8 @@ func (s *Session) take(acts []Act, to time.Duration) *Run {
 	return s.play(r, acts, to)
 }
 
-// play plays a run on to a time, with the acts that are missing in it; nil: a new run.
+// replay advances r to the given time and applies the actions that it does not have yet. If r is nil, it starts a new
+// run.
 func (s *Session) play(r *Run, acts []Act, to time.Duration) *Run {
 	if r == nil {
 		var err error
@@ -144,7 +147,7 @@ func (s *Session) play(r *Run, acts []Act, to time.Duration) *Run {
 	}
 	ended := false
 	defer func() {
-		if !ended { // it was interrupted
+		if !ended { // the replay was interrupted by a panic
 			r.close()
 		}
 	}()
@@ -157,13 +160,13 @@ func (s *Session) play(r *Run, acts []Act, to time.Duration) *Run {
 		r.Advance(to, never)
 	}
 	r.said.Reset()
-	r.note(s.Scenario.Notes) // somebody may have changed them meanwhile
+	r.note(s.Scenario.Notes) // the notes may have changed in the meantime
 	ended = true
 	return r
 }
 
-// progress is called by runs now and again. In the background, they let the user go on. false ends the run with
-// scenarios.ErrInterrupted.
+// progress is the callback that runs call periodically. During background work, it yields to the user. Returning false
+// aborts the run with runner.ErrInterrupted.
 func (s *Session) progress(time.Duration) bool {
 	if s.options.Look != nil {
 		s.options.Look()
@@ -171,7 +174,7 @@ func (s *Session) progress(time.Duration) bool {
 	return s.enough == nil || !s.enough() || s.rest()
 }
 
-// start begins a new run of the scenario.
+// start starts a new run of the scenario.
 func (s *Session) start() (*Run, error) {
 	if s.options.Drill != "" {
 		return s.openDrill()
@@ -195,37 +198,38 @@ func (s *Session) start() (*Run, error) {
 	return begun(r), nil
 }
 
-// begun returns a run that stands at its time zero.
+// newRecordedRun wraps a prepared run at time zero and attaches a history recorder.
 func begun(r *runner.Run) *Run {
 	return &Run{run: r, start: r.Start, recorder: story.NewRecorder(r, true)}
 }
 
-// Look returns the output of a command at a time. The command runs in a copy of the cluster, so it changes nothing.
+// Preview returns the output of a command at the given time. The command runs in a copy of the cluster, so it has no
+// effect on the session.
 func (s *Session) Look(at time.Duration, command string) string {
 	var out bytes.Buffer
 	s.look(at, command, &shell.Live{Stdout: &out, Stderr: &out})
 	return printable.Text(out.String())
 }
 
-// look runs a command in a copy of the cluster, and returns its exit status.
+// runInCopy runs a command in a copy of the cluster and returns its exit status.
 func (s *Session) look(at time.Duration, command string, terminal *shell.Live) (status int) {
 	r := s.take(s.Acts, at)
 	defer r.close()
 	r.Terminal = terminal
 	r.types(command)
-	const soon = 5 * time.Second // chosen: enough for any command that only reads
+	const soon = 5 * time.Second // A heuristic: long enough for any read-only command.
 	if r.Advance(r.Now()+soon, func() bool { return !r.Busy() }); r.Busy() {
 		fmt.Fprintln(terminal.Stderr, "\n(it had not ended after 5 s)")
 	}
 	return r.Exit()
 }
 
-// Link returns the word that opens a time of the session: quorum-loss@7:12?seed=3. What was typed before that time is
-// in it, too, but not what real clients did.
+// Link returns a link that opens the session at the given time, such as quorum-loss@7:12?seed=3. It includes the
+// commands typed up to that time, but not the requests of real clients.
 func (s *Session) Link(at time.Duration) string {
 	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.Set...)
 	word := s.options.Word
-	if s.options.Drill == "" { // a drill begins at its prompt
+	if s.options.Drill == "" { // a drill always opens at its prompt
 		word += "@" + scenario.Clock(at.Truncate(time.Second))
 	}
 	for _, a := range s.Acts {
@@ -237,8 +241,8 @@ func (s *Session) Link(at time.Duration) string {
 	return With(word, settings)
 }
 
-// With returns a word for the same scenario with more settings, each written as for --set, and escaped as in a URL
-// where it has to be.
+// WithSettings appends settings to a scenario link. Each setting is written as for --set, and is URL-escaped where
+// necessary.
 func With(word string, settings []string) string {
 	sign := "?"
 	if strings.Contains(word, "?") {
@@ -251,10 +255,12 @@ func With(word string, settings []string) string {
 	return word
 }
 
-// unfit matches what would separate the settings of a link, what a line cannot hold, and what looks like one of these.
+// needsEscaping matches the text that must be escaped in a link: separators, control characters and existing percent
+// escapes.
 var unfit = regexp.MustCompile(`[&#\x00-\x1f\x7f]|%[0-9A-Fa-f]{2}`)
 
-// Note puts a remark into the story at a time that was played. An empty text removes the remarks of that second.
+// Note adds a note to the timeline at a time that has already been simulated. An empty text removes the notes at that
+// second.
 func (s *Session) Note(at time.Duration, text string) {
 	notes := slices.Clone(s.Scenario.Notes)
 	if text == "" {
@@ -271,8 +277,8 @@ func (s *Session) Note(at time.Duration, text string) {
 	}
 }
 
-// Expectations returns the results of the scenario's expectations, also of those that are decided later; nil: there are
-// none, or they are not checked, because the user has typed a command or this is a drill.
+// Expectations returns the results of the scenario's expectations, including those decided later in the run. It returns
+// nil if there are none, if the user or a real client has intervened, or in a drill.
 func (s *Session) Expectations() []runner.ExpectationResult {
 	if s.Acted() || len(s.Received()) > len(s.Scenario.Messages) || len(s.Scenario.Expect) == 0 || s.options.Drill != "" {
 		return nil
@@ -282,8 +288,9 @@ func (s *Session) Expectations() []runner.ExpectationResult {
 	return played.Expectations
 }
 
-// Differences returns how the whole scenario differs from the unchanged one, for people. It returns nil unless this is
-// a variant of a built-in scenario in which the user has typed nothing. The first call takes a few runs.
+// Differences describes how the whole scenario's outcome differs from that of the unmodified scenario. It returns nil
+// unless this is a variant of a built-in scenario in which the user has typed nothing. The first call takes several
+// simulation runs.
 func (s *Session) Differences() []story.Line {
 	if s.Acted() || s.Scenario.Judged() {
 		return nil
@@ -308,8 +315,8 @@ func (s *Session) Differences() []story.Line {
 	return s.diff.Lines()
 }
 
-// SaveAs saves the session in a new file, or again in the one that it was saved in last, which "" means, too. It
-// returns the command that replays it.
+// SaveAs saves the session to a new file, or overwrites the file it was last saved to. An empty path means that last
+// file. SaveAs returns the command that replays the session.
 func (s *Session) SaveAs(path string) (replay string, err error) {
 	path = cmp.Or(path, s.savedAs, "session.yaml")
 	if rest, ok := strings.CutPrefix(path, "~/"); ok {
@@ -327,10 +334,11 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	return s.Replay(path), nil
 }
 
-// SaveOver saves the session in a file, which may exist.
+// SaveOver saves the session to path, overwriting any existing file.
 func (s *Session) SaveOver(path string) error { return s.write(path, files.Replace) }
 
-// write saves the session. If real clients have done more than a scenario may hold, that goes into a file beside it.
+// write saves the session. If the recording of real clients is too large for a scenario file, it is written to a
+// separate file in the same directory.
 func (s *Session) write(path string, write func(path string, text []byte) error) (err error) {
 	text, recording := []byte(nil), gateway.Recording(s.Received())
 	copiedFrom, _ := s.copiedFrom(path)
@@ -350,19 +358,20 @@ func (s *Session) write(path string, write func(path string, text []byte) error)
 	return nil
 }
 
-// Run is a run of the scenario, with what the user did in it. Times are since its start.
+// InteractiveRun is one run of the scenario together with the user's actions in it. All times are relative to its
+// start.
 type Run struct {
 	run      *runner.Run
-	start    sim.Time    // time zero
-	Drill    *Drill      // nil: this is none
-	Terminal *shell.Live // gets the output of commands as it comes, and types what they read; nil: see Said
-	Acts     []Act       // what the user has done in the current try, oldest first
+	start    sim.Time    // the kernel time that counts as time zero
+	Drill    *Drill      // the drill state; nil if the run is not a drill
+	Terminal *shell.Live // streams command output and supplies command input; if nil, use TakeOutput
+	Acts     []Act       // the user's actions in the current branch, oldest first
 	recorder *story.Recorder
-	typed    []*runner.Typed // the commands among the acts
+	typed    []*runner.Typed // the commands that the actions have started
 	clock    time.Duration   // the current time; the last event may be earlier
-	said     bytes.Buffer    // output of the last command that Said has not returned yet
-	aside    string          // last line of output of an earlier command that still runs
-	seen     *story.Run      // what Report returned last
+	said     bytes.Buffer    // output of the last command that TakeOutput has not returned yet
+	aside    string          // the last output line of an earlier command that is still running
+	seen     *story.Run      // the cached result of Report
 }
 
 func (r *Run) close() {
@@ -371,7 +380,7 @@ func (r *Run) close() {
 	}
 }
 
-// leadsTo reports whether the run can be played on to a time with those acts before it.
+// canReach reports whether the run can be advanced to the given time with exactly those actions applied.
 func (r *Run) leadsTo(acts []Act, to time.Duration) bool {
 	if r == nil || len(r.Acts) > len(acts) || !slices.Equal(r.Acts, acts[:len(r.Acts)]) {
 		return false
@@ -382,19 +391,20 @@ func (r *Run) leadsTo(acts []Act, to time.Duration) bool {
 	return r.Now() <= to
 }
 
-// Now returns how far the run has been played.
+// Now returns the run's current virtual time.
 func (r *Run) Now() time.Duration { return max(r.passed()+r.run.Now(), r.clock) }
 
-// Advance plays on until that time. It stops early when enough returns true, which it asks before each event.
+// Advance runs the simulation up to the given time. It calls shouldStop before each event and returns early if that is
+// true.
 func (r *Run) Advance(to time.Duration, enough func() bool) {
 	for {
 		r.nextPart()
 		at, more := r.run.NextAt()
-		if end, ends := r.run.End(); ends && (!more || end < at) { // of a part of a drill
+		if end, ends := r.run.End(); ends && (!more || end < at) { // the end of a drill phase
 			at, more = end, true
 		}
 		switch {
-		case more && at <= r.run.Kernel.Now().Sub(r.run.Start): // events of the same instant belong together
+		case more && at <= r.run.Kernel.Now().Sub(r.run.Start): // never stop between events of the same instant
 		case !more || r.passed()+at > to:
 			r.clock = max(r.clock, to)
 			return
@@ -405,7 +415,8 @@ func (r *Run) Advance(to time.Duration, enough func() bool) {
 	}
 }
 
-// Event plays on until the next event of any kind, and returns it; "": nothing happens for a minute.
+// NextEvent advances to the next trace event of any kind and returns it as one line, or "" if nothing happens for a
+// minute.
 func (r *Run) Event() string {
 	trace := r.run.Kernel.Trace()
 	known := trace.Len()
@@ -417,13 +428,15 @@ func (r *Run) Event() string {
 	return printable.Line(strings.TrimSuffix(what+": "+e.Message, ": "))
 }
 
-// Ask compiles a condition of wait until. The function that it returns reports whether the condition holds now.
+// CompileCondition compiles a "wait until" condition. The returned function reports whether the condition currently
+// holds.
 func (r *Run) Ask(condition string) (func() bool, error) { return r.run.Ask(condition) }
 
-// Follows reports whether they run.
+// StepsContinue reports whether the scenario's remaining steps still run.
 func (r *Run) Follows() bool { return r.run.Follows() }
 
-// Why explains what had happened to an object by that time. verbose: with each event of the chain.
+// Why explains what happened to an object up to the given time. If verbose is set, it lists every event in the chain of
+// causes.
 func (r *Run) Why(object string, at time.Duration, verbose bool, style story.Style) (string, error) {
 	run := r.Report().Until(at)
 	run.Trace = r.run.Kernel.Trace().Events()
@@ -448,21 +461,21 @@ func (r *Run) Report() *story.Run {
 	return r.seen
 }
 
-// note replaces the remarks in the story.
+// setNotes replaces the notes in the run's timeline.
 func (r *Run) note(all []scenario.Note) { r.run.Scenario.Notes, r.seen = all, nil }
 
-// Coming returns the steps of the scenario that are still to run.
+// UpcomingSteps returns the scenario's steps that have yet to run.
 func (r *Run) Coming() []scenario.Step {
-	if r.Drill != nil { // the steps after done are hidden
+	if r.Drill != nil { // a drill's steps after "done" are hidden
 		return nil
 	}
 	return r.run.Coming()
 }
 
-// LeftBehind returns the steps that will not run because a command was typed.
+// SuspendedSteps returns the steps that will not run because the user typed a command.
 func (r *Run) LeftBehind() []scenario.Step { return r.run.LeftBehind() }
 
-// Save returns a scenario that replays the run, or the session of a drill.
+// Save returns a scenario file that replays the run or, for a drill, the drill's session file.
 func (r *Run) Save(copiedFrom ...string) []byte {
 	save := func() ([]byte, error) { return r.run.Save(SavedBy(), copiedFrom...) }
 	if r.Drill != nil {

@@ -13,16 +13,17 @@ import (
 	"ksim/sim/gateway"
 )
 
-// Try is a course of events that was played: what the user did, and how it went. Every try is kept.
+// Branch is one line of a session's history: the user's actions and their outcome. Rewinding starts a new branch, and
+// all branches are kept.
 type Try struct {
-	Name string        // given by the user; "": none
-	From *Try          // the try that it branched off; nil: the first one
-	Acts []Act         // those before it branched off are the same as in From
-	End  time.Duration // how far it was played
-	Seen *story.Run    // how it went
+	Name string        // the name given by the user; "" if there is none
+	From *Try          // the branch that this one forked from; nil for the first branch
+	Acts []Act         // all actions in the branch, including those shared with its parent
+	End  time.Duration // the time up to which the branch was simulated
+	Seen *story.Run    // the report of the branch's run
 }
 
-// String names a try by what the user did.
+// String returns the branch's name or, if it has none, a summary of its actions.
 func (t *Try) String() string {
 	if t.Name != "" {
 		return t.Name
@@ -46,17 +47,17 @@ func (t *Try) String() string {
 	return cmp.Or(strings.Join(own, "  "), "nothing typed")
 }
 
-// covers reports whether another try is only an earlier part of this one.
+// covers reports whether other is just a prefix of this branch.
 func (t *Try) covers(other *Try) bool {
 	n := len(other.Acts)
 	return n <= len(t.Acts) && slices.Equal(other.Acts, t.Acts[:n]) && other.End <= t.End &&
 		(n == len(t.Acts) || other.End <= t.Acts[n].At)
 }
 
-// Tries returns all tries, in the order in which they were left. The current one is the last.
+// Branches returns all branches in the order in which the user left them. The current branch is last.
 func (s *Session) Tries() []*Try { return append(slices.Clip(s.left), s.present()) }
 
-// Other returns the try that was left last; nil: there is only the current one.
+// PreviousBranch returns the branch that the user left most recently, or nil if there is only the current one.
 func (s *Session) Other() *Try {
 	if len(s.left) == 0 {
 		return nil
@@ -64,17 +65,17 @@ func (s *Session) Other() *Try {
 	return s.left[len(s.left)-1]
 }
 
-// present brings the current try up to date.
+// updateCurrentBranch copies the session's state into the current branch and returns that branch.
 func (s *Session) present() *Try {
 	s.Current.Acts, s.Current.End, s.Current.Seen = s.Acts, s.Now(), s.Run.Report()
 	return s.Current
 }
 
-// Back goes back to a time, with what was typed before it. What came after it stays in the try that is left.
+// Rewind goes back to the given time, keeping the actions up to then. Later actions remain in the previous branch.
 func (s *Session) Back(to time.Duration) { s.Open(&Try{Acts: s.Acts, End: to}) }
 
-// Open replaces the present by the end of a try. In a drill, all hints that were asked for later stay: they are known
-// now, and count.
+// SwitchTo moves the session to the end of a branch. In a drill, hints requested later are carried over, because the
+// learner has seen them and they still count.
 func (s *Session) Open(t *Try) {
 	s.drop()
 	at := t.End
@@ -103,15 +104,16 @@ func (s *Session) Open(t *Try) {
 	}
 }
 
-// Undo goes back to before the latest command, or the latest change by a real client, and returns it; "": none.
+// Undo rewinds to just before the last command or the last write by a real client, and returns its description, or ""
+// if there is nothing to undo.
 func (s *Session) Undo() (command string) {
 	changes := s.Clients().Changes
 	for n, a := range slices.Backward(s.Acts) {
 		command = a.String()
 		if i := slices.IndexFunc(changes, func(c gateway.Change) bool { return c.Request == a.Client }); i >= 0 {
 			command = changes[i].Says
-		} else if a.Client != nil || a.Run == ctrlC || // the command that it ended is undone
-			s.Drill != nil && a.Run == "hint" { // it is known now
+		} else if a.Client != nil || a.Run == ctrlC || // skip Ctrl-C and undo the command that it interrupted
+			s.Drill != nil && a.Run == "hint" { // a hint that has been shown cannot be undone
 			continue
 		}
 		undone := append(s.undone, &Try{Acts: s.Acts, End: s.Now()})
@@ -122,7 +124,7 @@ func (s *Session) Undo() (command string) {
 	return ""
 }
 
-// Redo returns to before the latest Undo, and reports whether there was one since the last command.
+// Redo reverts the last Undo. It returns false if there has been no Undo since the last command.
 func (s *Session) Redo() bool {
 	undone := s.undone
 	if len(undone) == 0 {
@@ -133,7 +135,7 @@ func (s *Session) Redo() bool {
 	return true
 }
 
-// Compare describes the differences between another try and the current one, up to the end of the longer one.
+// Compare describes the differences between another branch and the current one, up to the end of the longer of the two.
 func (s *Session) Compare(other *Try, width int) string {
 	var runs [2]story.Run
 	for i, t := range []*Try{other, s.present()} {

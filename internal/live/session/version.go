@@ -8,7 +8,7 @@ import (
 	"ksim/internal/report/printable"
 )
 
-// Version is the program's version as Go has recorded it: that of a release, or of the commit.
+// Version returns the program's version from the Go build info, which identifies a release or a commit, or "devel".
 func Version() string {
 	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Main.Version, "v") {
 		return info.Main.Version
@@ -16,10 +16,10 @@ func Version() string {
 	return "devel"
 }
 
-// SavedBy is what saved files say of this program.
+// SavedBy returns the program name and version that are recorded in saved files.
 func SavedBy() string { return "ksim " + Version() }
 
-// Differs tells people that another ksim has saved a file.
+// VersionMismatchWarning returns the warning for a file that was saved by a different version of ksim.
 func Differs(savedBy string) string {
 	return fmt.Sprintf("saved by %s, but this is %s: times and results may differ", printable.Line(savedBy), SavedBy())
 }

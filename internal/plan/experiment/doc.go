@@ -1,13 +1,13 @@
-// Package experiment lets people check ksim against a real cluster. It writes a scenario's steps as a bash script,
-// with the timeline that ksim expects, and compares that timeline with what was observed.
+// Package experiment lets users check ksim's predictions against a real cluster. It writes a scenario's steps as a bash
+// script, together with the timeline that ksim expects, and compares that timeline with what was observed.
 //
-// It leaves out everything that Kubernetes events and probes do not show, and all but the first event of a kind for
-// each node or workload after a step.
+// Only Kubernetes Events and probe results are compared, and only the first Event of each kind per node or workload
+// after each step.
 //
-// What always holds: simulated runs and real clusters both become an Observation, and the same code measures both. A
-// fault or a step is either translated or refused by name.
+// Simulated runs and real clusters are both converted to an Observation, so the same code measures both. Every fault
+// and step is either translated to bash or rejected with an error that names it.
 //
-// Nothing here touches a real cluster: the package only reads and writes text.
+// The package never contacts a real cluster; it only reads and writes text.
 //
 // Start reading at Timeline, then Predict and Verify.
 package experiment

@@ -6,13 +6,14 @@ import (
 	"strings"
 )
 
-// kind is a Kubernetes event that timelines can name.
+// eventKind describes a kind of Kubernetes Event that a timeline can refer to.
 type kind struct {
-	name   string   // its reason; EvictionCancelled is a TaintManagerEviction that says "Cancelling deletion"
-	causes []string // the events that it may be counted from, the most direct first
-	// unexpected is the likely reason why it happens against the prediction. Timelines forbid the kinds that have one.
+	name   string   // the Event's reason; EvictionCancelled stands for a TaintManagerEviction with the message "Cancelling deletion"
+	causes []string // event kinds from which this event's delay may be measured, most direct cause first
+	// unexpectedHint is the likely explanation if the event occurs although it was not predicted. Event kinds that have
+	// this hint are listed in the timeline's "never" section.
 	unexpected string
-	missing    string // the likely reason why it does not happen
+	missing    string // the likely explanation if the event was predicted but did not occur
 }
 
 const (
@@ -24,11 +25,11 @@ const (
 	cancelled = "EvictionCancelled"
 	created   = "SuccessfulCreate"
 
-	oldEviction = "NodeControllerEviction" // before evictions were based on taints
+	oldEviction = "NodeControllerEviction" // emitted by releases that predate taint-based eviction
 )
 
-// kinds has causes before their effects. It leaves out Pulled and Started, because ksim cannot know how long an image
-// takes to arrive.
+// eventKinds lists the supported event kinds, causes before their effects. Pulled and Started are omitted because ksim
+// cannot know how long an image pull takes.
 var kinds = []kind{
 	{name: starting},
 	{name: election, causes: []string{starting},
@@ -55,7 +56,7 @@ var kinds = []kind{
 		missing: "the nodes have less room than in the scenario, or other taints or labels"},
 }
 
-// kindOf returns the index in kinds, -1 for an unknown name.
+// eventKindIndex returns the index of the named kind in eventKinds, or -1 if the name is unknown.
 func kindOf(name string) int {
 	return slices.IndexFunc(kinds, func(k kind) bool { return k.name == name })
 }
@@ -67,31 +68,32 @@ func kindNames() (names []string) {
 	return names
 }
 
-// eventName returns the kind of a Kubernetes event, "" if timelines cannot name it.
+// eventName returns the timeline's name for a Kubernetes Event, or "" if timelines do not support that Event.
 func eventName(reason, message, component string) string {
 	switch {
 	case reason == eviction && strings.HasPrefix(message, "Cancelling"):
 		return cancelled
 	case reason == election && strings.HasSuffix(message, "stopped leading"),
 		reason == starting && component == "kube-proxy",
-		reason == notReady && component == "kubelet", // it says so of itself while it starts
+		reason == notReady && component == "kubelet", // the kubelet reports its own node as not ready while it starts
 		kindOf(reason) < 0:
 		return ""
 	}
 	return reason
 }
 
-// names say what an event is about in a timeline's terms, which do not depend on the names of pods or real machines.
+// subjectMapper maps the object of an Event to a timeline subject, such as node/worker-1. Subjects do not depend on
+// generated pod names or on the names of real machines.
 type names struct {
-	nodes     map[string]string // by the observed name, where that differs: node/worker-1, target of fault 1
+	nodes     map[string]string // observed node name to subject (such as "node/worker-1" or "target of fault 1"), where the two differ
 	workloads []string
 }
 
-// generated matches what controllers add to a workload's name: a template's hash, five random letters, both, or an
-// ordinal (k8s.io/apimachinery/pkg/util/rand has the alphabet).
+// generatedSuffix matches the suffix that controllers append to a workload's name: a pod template hash, five random
+// characters, both, or an ordinal. The alphabet is that of k8s.io/apimachinery/pkg/util/rand.
 var generated = regexp.MustCompile(`^(|-\d+|(-[bcdfghj-np-tv-xz24-9]{5,10})?(-[bcdfghj-np-tv-xz24-9]{5})?)$`)
 
-// subjectOf returns "" for an object that the timeline is not about.
+// subjectOf returns the timeline subject for an object, or "" if the timeline does not cover the object.
 func (n names) subjectOf(o object) string {
 	switch o.Kind {
 	case "Node":
@@ -99,12 +101,12 @@ func (n names) subjectOf(o object) string {
 			return name
 		}
 		return "node/" + o.Name
-	case "Lease", "Endpoints", "ConfigMap": // the locks of old releases, too
+	case "Lease", "Endpoints", "ConfigMap": // older releases use Endpoints or ConfigMaps as leader election locks
 		if o.Name == "kube-controller-manager" || o.Name == "kube-scheduler" {
 			return "lease/" + o.Name
 		}
 	case "Pod", "ReplicaSet", "StatefulSet", "DaemonSet":
-		const longestName, longestPrefix = 63, 58 // the API server cuts generateName
+		const longestName, longestPrefix = 63, 58 // the API server truncates generateName
 		full, best := o.Namespace+"/"+o.Name, ""
 		for _, w := range n.workloads {
 			rest, begins := strings.CutPrefix(full, w)

@@ -16,14 +16,14 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// Observation is what a cluster has shown, real or simulated.
+// Observation holds the Events, step times and probe results collected from a real or simulated cluster.
 type Observation struct {
 	events    []*series
 	byName    map[string]*series
-	marks     map[string]*mark    // by the step's id
-	probes    map[string][]sample // by name
-	machines  map[string]string   // the timeline's names by the real ones
-	hasEvents bool                // a file of events was read, even if its list is empty
+	marks     map[string]*mark    // keyed by step ID
+	probes    map[string][]sample // keyed by probe name
+	machines  map[string]string   // maps real machine names to the names used in the timeline
+	hasEvents bool                // true if an events file was read, even one with an empty list
 }
 
 // NewObservation returns an empty observation.
@@ -34,30 +34,32 @@ func NewObservation() *Observation {
 
 type object struct{ Kind, Namespace, Name string }
 
-// series is one Event object. The API counts repetitions in it, and keeps only the first and the last time.
+// eventSeries represents one Event object. Kubernetes counts repeated occurrences in a single Event and keeps only the
+// first and the last timestamp.
 type series struct {
 	kind   string
 	object object
-	times  []time.Time // those that are known, in order
+	times  []time.Time // the known occurrence times, in order
 	count  int
-	exact  bool // the times are not cut to whole seconds
+	exact  bool // true if the times have sub-second precision
 }
 
-// mark says when a step was done, and to which machines.
+// stepMark records when a step was performed and which machines it affected.
 type mark struct {
 	at       time.Time
 	machines []string
-	from     string // where it was found
+	from     string // the log file or flag that the mark came from
 }
 
-// sample is one request of a probe.
+// probeSample is the result of one probe request.
 type sample struct {
 	sent time.Time
 	took time.Duration
 	ok   bool
 }
 
-// document is what kubectl prints: a list, an event of a watch, or an Event of core/v1 or events.k8s.io.
+// eventDocument decodes any form in which kubectl prints Events: a list, a watch event, or a single core/v1 or
+// events.k8s.io Event.
 type document struct {
 	Kind     string
 	Items    []document
@@ -81,10 +83,11 @@ type document struct {
 
 const wantedInput = "want what kubectl get events -A -o json prints, or a log of probes"
 
-// logBegins matches a log: its first line that is no comment begins with a time.
+// logStartPattern recognizes an experiment log: its first non-comment line starts with a timestamp.
 var logBegins = regexp.MustCompile(`^(\s*#.*\n)*\s*\d`)
 
-// Read adds a file of events or a log.
+// Read parses data, which is either kubectl's Event output or an experiment log, and adds it to the observation. file
+// is used in error messages.
 func (o *Observation) Read(file string, data []byte) error {
 	if logBegins.Match(data) {
 		return o.readLog(file, string(data))
@@ -157,7 +160,7 @@ func (o *Observation) add(d *document) error {
 	return nil
 }
 
-// merge adds a version of an Event object.
+// merge adds one version of an Event object, combining it with any earlier versions of the same name.
 func (o *Observation) merge(name string, s series) {
 	switch known := o.byName[name]; {
 	case s.kind == "":
@@ -170,7 +173,7 @@ func (o *Observation) merge(name string, s series) {
 	}
 }
 
-// mark notes a step. If it is noted several times, the earliest time counts.
+// addMark records when a step was performed. If the step is recorded several times, the earliest time is kept.
 func (o *Observation) mark(id string, m mark) {
 	if known := o.marks[id]; known != nil {
 		m.machines = append(m.machines, known.machines...)
@@ -181,7 +184,8 @@ func (o *Observation) mark(id string, m mark) {
 	o.marks[id] = &m
 }
 
-// ReadTime reads seconds since 1970, as 1773478920.25, or a time as 2026-03-14T09:02:00Z.
+// ParseTime parses a Unix timestamp in seconds, such as 1773478920.25, or an RFC 3339 time, such as
+// 2026-03-14T09:02:00Z.
 func ReadTime(text string) (time.Time, error) {
 	if since, err := time.ParseDuration(text + "s"); err == nil && !strings.ContainsAny(text, "hmnu") {
 		return time.Unix(0, 0).Add(since).UTC(), nil
@@ -233,22 +237,23 @@ func isNumber(word string) bool {
 	return err == nil
 }
 
-// resolution is that of most events' timestamps.
+// timestampResolution is the precision of most Event timestamps.
 const resolution = time.Second
 
-// phase is when a step was done in an observation.
+// stepTime is the time at which a step was performed in an observation.
 type phase struct {
 	at    time.Time
-	slack time.Duration // by how much that may be wrong
+	slack time.Duration // the maximum error of the step's time
 }
 
-// key is what an entry is matched by.
+// eventKey matches observed Events to timeline entries by step, event kind and subject.
 type key struct {
 	step      int
 	event, of string
 }
 
-// firsts returns when each kind of event first happened to each subject after each step, up to an end.
+// firstOccurrences returns, for each step, event kind and subject, the time of the first such Event after that step.
+// Events later than end are ignored.
 func (o *Observation) firsts(n names, phases []phase, end time.Time) map[key]time.Time {
 	firsts := map[key]time.Time{}
 	for _, s := range o.events {
@@ -271,16 +276,17 @@ func (o *Observation) firsts(n names, phases []phase, end time.Time) map[key]tim
 	return firsts
 }
 
-// The figures of a probe in the time after a step.
+// Metrics computed from a probe's results in the period after a step.
 const (
-	longestOutage = "longestOutage" // the longest time between two answers
-	lastFailure   = "lastFailure"   // how long after the step the last request was sent that failed; 0: none did
-	p50Rise       = "p50Rise"       // how much slower answers were than the median before the first step
+	longestOutage = "longestOutage" // the longest gap between two successful responses
+	lastFailure   = "lastFailure"   // time from the step until the last failed request was sent; 0 if no request failed
+	p50Rise       = "p50Rise"       // increase in latency over the median latency before the first step
 	p90Rise       = "p90Rise"
 )
 
-// figures measures a probe between two times. Percentiles count from the median before time zero, which takes out what
-// the probe itself costs. They are missing if no request was answered; all are missing if none was sent.
+// probeMetrics computes the metrics of a probe between from and to. Latency percentiles are relative to the median
+// latency before time zero, which cancels out the probe's own overhead. The percentiles are omitted if no request
+// succeeded, and the result is nil if no request was sent.
 func (o *Observation) figures(probe string, zero, from, to time.Time) map[string]time.Duration {
 	var before, during []time.Duration
 	answers := []time.Time{from}
@@ -325,7 +331,7 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// percentile sorts the values; it returns 0 if there are none.
+// percentile returns the given percentile of values, or 0 if values is empty. It sorts values in place.
 func percentile(values []time.Duration, percent int) time.Duration {
 	if len(values) == 0 {
 		return 0

@@ -16,15 +16,16 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Seeds is how many runs a timeline is made of by default. chosen: a new run falls outside the spread of n others in 2
-// of n+1 cases, before the resolution is added.
+// DefaultSeeds is the default number of runs from which a timeline is predicted. A heuristic: a new run falls outside
+// the range of n earlier runs with probability 2/(n+1), before the measurement resolution is added to the tolerance.
 const Seeds = 50
 
 const (
-	// grain is what times in a timeline are rounded to, and the resolution of a probe's percentiles. chosen: starting
-	// kubectl or curl varies by about that much.
+	// roundingUnit is the unit to which timeline times are rounded, and the resolution of probe latency percentiles. A
+	// heuristic: the startup time of kubectl or curl varies by about this much.
 	grain = 100 * time.Millisecond
-	// together is how close two steps may be and still count as one. chosen: timestamps cannot tell what followed which.
+	// minStepGap is the minimum time between two steps for them to count as separate steps. A heuristic: for closer
+	// steps, Event timestamps cannot show which step an Event followed.
 	together = 2 * resolution
 )
 
@@ -33,23 +34,26 @@ const (
 	leaseDuration = "leader-elect-lease-duration"
 )
 
-// readOnly matches the commands that change nothing in a cluster. A command that is missing here only adds a step.
+// readOnlyCommand matches commands that do not change the cluster. Omitting a command here is harmless: it only adds a
+// step to the timeline.
 var readOnly = regexp.MustCompile(`^(ssh|sleep|wait|echo|printf|cat|ls|grep|awk|cut|head|tail|wc|sort|uniq|tr|jq|` +
 	`date|test|\[|true|false|\.|cd|export|curl|ip|journalctl|sed -n|crictl ps|systemctl status|` +
 	`etcdctl( \S+)* (get|list|status|health)|` +
 	`kubectl( -\S+( \S+)?)* (get|describe|logs|events|top|version|wait|rollout status))( |$)`)
 
-// moves matches the targets that name another machine from run to run.
+// dynamicTarget matches fault targets, such as the etcd leader or a Lease holder, that can resolve to a different
+// machine in each run.
 var moves = regexp.MustCompile(`(^|[ ,@])(etcd|holder)/`)
 
-// prediction is a timeline while it is made.
+// timelineBuilder holds the state needed to build a Timeline from recorded runs.
 type prediction struct {
 	*Timeline
 	runs   []*Recording
-	phases [][]phase // of each run
+	phases [][]phase // step times, indexed by run and then by step
 }
 
-// Predict makes the timeline of runs of one scenario with different seeds.
+// Predict builds the expected timeline from runs of the same scenario with different seeds. It returns an error if the
+// steps differ between runs or if no step changes the cluster.
 func Predict(name string, runs []*Recording) (*Timeline, error) {
 	s := runs[0].scenario
 	p := &prediction{runs: runs, phases: make([][]phase, len(runs)), Timeline: &Timeline{Format: 1, Scenario: name,
@@ -85,11 +89,12 @@ func Predict(name string, runs []*Recording) (*Timeline, error) {
 	return p.Timeline, nil
 }
 
-// settingsOf returns the settings that most often explain a difference.
+// settingsOf returns the controller manager settings that most often explain a difference between ksim and a real
+// cluster.
 func settingsOf(c *spec.Cluster) map[string]time.Duration {
-	release, _ := api.ParseRelease(c.Kubernetes) // cannot fail: the cluster has run
+	release, _ := api.ParseRelease(c.Kubernetes) // cannot fail: the cluster has already run with this version
 	settings := map[string]time.Duration{gracePeriod: release.NodeMonitorGracePeriod,
-		leaseDuration: 15 * time.Second} // the flag's default in every release
+		leaseDuration: 15 * time.Second} // the default of --leader-elect-lease-duration in every release
 	for _, flag := range c.Flags["kube-controller-manager"] {
 		if value, err := time.ParseDuration(flag.Value); err == nil && settings[flag.Name] != 0 {
 			settings[flag.Name] = value
@@ -98,7 +103,7 @@ func settingsOf(c *spec.Cluster) map[string]time.Duration {
 	return settings
 }
 
-// each returns a time for each run.
+// measureRuns calls measure for each run and returns the results.
 func (p *prediction) each(measure func(i int, r *Recording) time.Duration) (values []time.Duration) {
 	for i, r := range p.runs {
 		values = append(values, measure(i, r))
@@ -106,7 +111,7 @@ func (p *prediction) each(measure func(i int, r *Recording) time.Duration) (valu
 	return values
 }
 
-// began returns when a step or the command of a fault began.
+// startTime returns when the step or fault command with the given ID started.
 func (r *Recording) began(id string) time.Time {
 	if i := slices.IndexFunc(r.commands, func(c *command) bool { return c.fault == id }); i >= 0 {
 		return r.commands[i].at
@@ -114,7 +119,8 @@ func (r *Recording) began(id string) time.Time {
 	return r.marks[id].at
 }
 
-// findSteps adds the faults, and the other steps that change the cluster, if every run has them. It returns their ids.
+// findSteps adds to the timeline the faults and other cluster-changing steps that occur in every run, and returns their
+// IDs.
 func (p *prediction) findSteps() (ids []string) {
 	first := p.runs[0]
 	for _, c := range first.commands {
@@ -144,17 +150,19 @@ func (p *prediction) findSteps() (ids []string) {
 	return ids
 }
 
-// window returns the middle of the values, and the tolerance that covers them and the resolution of a measurement.
+// midpointAndTolerance returns the midpoint of the values and a tolerance that covers all of them plus the measurement
+// resolution.
 func window(values []time.Duration, resolution time.Duration) (middle, tolerance *time.Duration) {
 	low, high := max(slices.Min(values), 0), max(slices.Max(values), 0)
 	middle = new(((low + high) / 2).Round(grain))
 	return middle, new((max(high-*middle, *middle-low) + grain - 1).Truncate(grain) + resolution)
 }
 
-// namesIn calls a node "target of fault N" if the fault does not name the machine that it hits.
+// subjectMapperFor returns the subject mapper for a run. A node becomes "target of fault N" if that fault selects its
+// machine dynamically rather than by name.
 func (p *prediction) namesIn(r *Recording) names {
 	n := names{nodes: map[string]string{}, workloads: p.Workloads}
-	for _, c := range slices.Backward(r.commands) { // the first fault names the machine
+	for _, c := range slices.Backward(r.commands) { // iterate backward so that the earliest fault determines the subject name
 		differs := func(other *Recording) bool {
 			return other.marks[c.fault] != nil && !slices.Equal(other.marks[c.fault].machines, r.marks[c.fault].machines)
 		}
@@ -167,16 +175,16 @@ func (p *prediction) namesIn(r *Recording) names {
 	return n
 }
 
-// computes reports whether the step of a command takes words from the output of other commands.
+// usesCommandSubstitution reports whether the step that ran c contains a $(...) command substitution.
 func (r *Recording) computes(c *command) bool {
 	return strings.Contains(r.scenario.Steps[c.step].Run, "$(")
 }
 
-// addEvents adds an entry for each event that any run has shown.
+// addEvents adds a timeline entry for each event that occurred in at least one run.
 func (p *prediction) addEvents() {
-	times := map[key]map[int]time.Time{} // by run
+	times := map[key]map[int]time.Time{} // the inner map is keyed by run index
 	for i, r := range p.runs {
-		for k, at := range r.firsts(p.namesIn(r), p.phases[i], p.phases[i][0].at.Add(*p.Ends)) { // any order: into a map
+		for k, at := range r.firsts(p.namesIn(r), p.phases[i], p.phases[i][0].at.Add(*p.Ends)) { // any order: the results are stored in a map
 			if times[k] == nil {
 				times[k] = map[int]time.Time{}
 			}
@@ -207,12 +215,12 @@ func (p *prediction) addEvents() {
 	for _, k := range keys {
 		e := Entry{ID: id(k), Event: k.event, Of: k.of, Optional: len(times[k]) < len(p.runs) || k.event == starting}
 		values := delays(k, nil)
-		for _, cause := range slices.Backward(causesOf(k, keys)) { // the more direct cause wins a tie
+		for _, cause := range slices.Backward(causesOf(k, keys)) { // iterate backward so that the more direct cause wins a tie
 			if since := delays(k, times[cause]); since != nil && spread(since) <= spread(values)+grain {
 				e.After, values = id(cause), since
 			}
 		}
-		if k.event != starting { // the machine decides when its kubelet starts, and ksim does not know the machine
+		if k.event != starting { // Starting gets no time: it depends on the real machine's boot time, which ksim cannot know
 			e.In, e.Tolerance = window(values, resolution)
 		}
 		p.Steps[k.step].Expect = append(p.Steps[k.step].Expect, e)
@@ -221,8 +229,8 @@ func (p *prediction) addEvents() {
 
 func spread(values []time.Duration) time.Duration { return slices.Max(values) - slices.Min(values) }
 
-// causesOf returns the events that can lead to an event, the most direct first. The event is counted from
-// the one of these, or from the step, for which its delay varies least.
+// causesOf returns the events that can cause event k, most direct first. The delay of k is measured from whichever of
+// these causes, or the step itself, gives the smallest spread.
 func causesOf(k key, all []key) (causes []key) {
 	isWorkload := func(k key) bool { return strings.HasPrefix(k.of, "workload/") }
 	for _, event := range kinds[kindOf(k.event)].causes {
@@ -237,10 +245,11 @@ func causesOf(k key, all []key) (causes []key) {
 	return causes
 }
 
-// observable reports whether a probe can run on a real cluster. A probe of heartbeats looks inside simulated kubelets.
+// isObservable reports whether a probe can run on a real cluster. Heartbeat probes cannot, because they inspect the
+// internals of simulated kubelets.
 func observable(probe *runner.TrafficResult) bool { return probe.API != "heartbeat" }
 
-// addProbes adds the figures of each probe after a step, until the command of the next one.
+// addProbes adds timeline entries for each probe's metrics, measured from the given step until the next step starts.
 func (p *prediction) addProbes(step int, ids []string) {
 	probed := slices.Min(p.each(func(i int, r *Recording) time.Duration {
 		if step+1 < len(ids) {
@@ -260,7 +269,7 @@ func (p *prediction) addProbes(step int, ids []string) {
 		for i, r := range p.runs {
 			from := p.phases[i][step].at
 			figures := r.figures(probe.Name, p.phases[i][0].at, from, from.Add(probed))
-			for figure, value := range figures { // any order: into a map
+			for figure, value := range figures { // any order: each metric is appended to its own map entry
 				values[figure] = append(values[figure], value)
 			}
 		}
@@ -269,7 +278,8 @@ func (p *prediction) addProbes(step int, ids []string) {
 			if rise {
 				resolution = grain
 			}
-			// The time of a pod's start is no latency, and a figure that stays 0 says nothing that the others do not.
+			// Skip latency metrics for probes that time pod startup rather than requests, and skip metrics that stay at 0,
+			// since they add no information.
 			if all := values[figure]; len(all) < len(p.runs) || rise && (probe.API == "repair" || probe.API == "schedule") ||
 				(figure == lastFailure || figure == p50Rise) && slices.Max(all) < grain {
 				continue

@@ -18,7 +18,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Recording is a simulated run as somebody would have observed it, with the commands that its steps ran.
+// Recording is the Observation of a simulated run, together with the commands that the scenario's steps executed.
 type Recording struct {
 	*Observation
 	scenario   *scenario.Scenario
@@ -26,20 +26,20 @@ type Recording struct {
 	start, end time.Time
 	commands   []*command
 	workloads  []string
-	written    []*corev1.Event // each version
+	written    []*corev1.Event // every version of every Event written during the run
 }
 
-// command is one that a step has run, with its words expanded.
+// command is a shell command that a scenario step executed, after word expansion.
 type command struct {
-	step    int // from 0
+	step    int // zero-based step index
 	at      time.Time
-	machine string // where it ran
+	machine string // the machine on which the command ran
 	text    string
 	args    []string
-	fault   string // its id, if it is one: fault 2
+	fault   string // the fault ID, such as "fault 2", or "" if the command is not a fault
 }
 
-// Record runs a scenario, and observes it as the script of an experiment observes a real cluster.
+// Record runs a scenario and observes it in the same way that the experiment script observes a real cluster.
 func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 	r := &Recording{Observation: NewObservation()}
 	options.Quiet = true
@@ -48,7 +48,7 @@ func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 	}
 	probed := *s
 	probed.Traffic = slices.Clone(s.Traffic)
-	for i := range probed.Traffic { // as in the script: the time before the first step shows what is usual
+	for i := range probed.Traffic { // start probes early, as the script does, to get a baseline before the first step
 		probed.Traffic[i].Begins = 0
 	}
 	run, err := runner.NewRun(&probed, options)
@@ -82,9 +82,9 @@ func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 	return r, nil
 }
 
-// watch notes the events that were written since a position, and returns the position now.
+// recordEvents records the Events written since the given position in the change history, and returns the new position.
 func (r *Recording) watch(world truth.World, position uint64, now time.Time) uint64 {
-	changes, position, _ := world.Since(api.Events, position) // a restored etcd has no events that are new
+	changes, position, _ := world.Since(api.Events, position) // a history gap can be ignored: an etcd restore adds no new Events
 	for _, change := range changes {
 		e, is := change.Is.(*corev1.Event)
 		if !is {
@@ -95,8 +95,8 @@ func (r *Recording) watch(world truth.World, position uint64, now time.Time) uin
 		if e.Series != nil {
 			at = e.Series.LastObservedTime.Time
 		}
-		// A timestamp has whole seconds. The name has the exact time of the first event, and a repetition is mostly
-		// written at once.
+		// Event timestamps have whole seconds only. Recover the exact time from the Event's name, which encodes the first
+		// occurrence, or from the current time, since a repeat is usually written immediately.
 		nanos, _ := strconv.ParseInt(e.Name[strings.LastIndexByte(e.Name, '.')+1:], 16, 64)
 		for _, exact := range []time.Time{time.Unix(0, nanos), now} {
 			if exact.Truncate(resolution).Equal(at) {
@@ -110,8 +110,8 @@ func (r *Recording) watch(world truth.World, position uint64, now time.Time) uin
 	return position
 }
 
-// noteWorkloads notes the workloads that have pods now. It leaves out static pods, the pods of probes, and those of
-// Jobs, which come and go by themselves.
+// recordWorkloads records the workloads that currently have pods. It skips static pods, probe pods, and Job pods, which
+// start and finish on their own.
 func (r *Recording) noteWorkloads(world truth.World) {
 	for _, o := range world.Objects(api.Pods) {
 		pod := o.(*corev1.Pod)
@@ -128,8 +128,8 @@ func (r *Recording) noteWorkloads(world truth.World) {
 	r.workloads = slices.Compact(r.workloads)
 }
 
-// noteCommands finds the commands of the steps in the trace, and marks steps and faults as the script's log does. The
-// mark of "fault start" is the end of the first boot, because ksim cannot know how long a real machine takes for that.
+// recordCommands extracts the steps' commands from the trace and marks steps and faults as the script's log does. A
+// "fault start" is marked at the end of the first boot, because ksim cannot know how long a real machine takes to boot.
 func (r *Recording) noteCommands(k *sim.Kernel, boots map[string][]time.Time) {
 	from, faults := map[sim.EventID]*command{}, 0
 	for i, step := range r.result.Steps {
@@ -144,7 +144,7 @@ func (r *Recording) noteCommands(k *sim.Kernel, boots map[string][]time.Time) {
 		machine, hit := strings.CutPrefix(e.Object, "machine/")
 		switch {
 		case e.Reason == "Command":
-			args, _ := words.Fields(e.Name, func(string) string { return "" }) // cannot fail: the shell has quoted them
+			args, _ := words.Fields(e.Name, func(string) string { return "" }) // cannot fail: the shell quoted the arguments
 			c = &command{step: c.step, at: at, machine: e.Machine, text: e.Name, args: args}
 			r.commands = append(r.commands, c)
 			if e.Object == "command/fault" {

@@ -37,7 +37,8 @@ func record(t *testing.T, s *scenario.Scenario, first, count int) (runs []*Recor
 	return runs
 }
 
-// expectedOf returns the timeline of runs as ksim verify reads it from a document.
+// predictedTimeline predicts a timeline from runs and round-trips it through its text form, as "ksim verify" would read
+// it.
 func expectedOf(t *testing.T, runs []*Recording) *Timeline {
 	predicted, err := Predict("test", runs)
 	require.NoError(t, err)
@@ -46,7 +47,8 @@ func expectedOf(t *testing.T, runs []*Recording) *Timeline {
 	return read
 }
 
-// asFiles returns what is read from the files that the script would have collected of a run.
+// observeViaFiles serializes a run into the files that the experiment script would collect, and parses them into an
+// Observation.
 func asFiles(t *testing.T, r *Recording, withLog bool) *Observation {
 	events, err := json.Marshal(map[string]any{"kind": "List", "items": r.written})
 	require.NoError(t, err)
@@ -81,7 +83,8 @@ func failed(r *Report) (rows []string) {
 	return rows
 }
 
-// falseAlarms compares each run with the timeline of all others, and returns what failed in each that did not pass.
+// falseAlarms verifies each run against the timeline predicted from all other runs, and returns the failed rows of
+// every run that did not pass.
 func falseAlarms(t *testing.T, runs []*Recording, withLog bool) (alarms [][]string) {
 	for i, r := range runs {
 		report, err := Verify(expectedOf(t, slices.Delete(slices.Clone(runs), i, i+1)), asFiles(t, r, withLog), Hints{})
@@ -93,7 +96,8 @@ func falseAlarms(t *testing.T, runs []*Recording, withLog bool) (alarms [][]stri
 	return alarms
 }
 
-// TestFalseAlarms prints how often a timeline of the default number of seeds refuses one more run of ksim itself.
+// TestFalseAlarms prints how often a timeline built from the default number of seeds rejects one additional simulated
+// run.
 func TestFalseAlarms(t *testing.T) {
 	if *measured == "" {
 		t.Skip("it takes about ten seconds for each of -scenarios")
@@ -104,8 +108,8 @@ func TestFalseAlarms(t *testing.T) {
 	}
 }
 
-// TestARunFitsTheTimelineUnlessASettingDiffers: the timeline of a few seeds accepts runs with other seeds, and refuses
-// those of a cluster with other settings, which it names.
+// TestRunMatchesTimelineUnlessSettingDiffers checks that a timeline built from a few seeds accepts runs with other
+// seeds, rejects runs of a cluster with different settings, and names the setting that differs.
 func TestARunFitsTheTimelineUnlessASettingDiffers(t *testing.T) {
 	thorough.Skip(t)
 	const text = `
@@ -134,7 +138,7 @@ traffic: [{name: writes, api: write}]
 steps: [{at: 10s, run: fault crash worker-1}]
 `
 	runs := record(t, parsed(t, text), 1, 16)
-	// Only the two runs at the ends of NodeNotReady's spread may lie outside that of the others.
+	// Only the runs with the earliest and the latest NodeNotReady may fall outside the range of the other runs.
 	assert.LessOrEqual(t, len(falseAlarms(t, runs, true)), 2)
 	assert.Empty(t, falseAlarms(t, runs, false))
 	for _, c := range []struct{ param, value, failed, reason string }{

@@ -20,13 +20,13 @@ import (
 
 var (
 	//go:embed script.sh
-	script string // never written to
+	script string // read-only
 	//go:embed host.sh
-	hostScript string // never written to
+	hostScript string // read-only
 )
 
-// Write returns an experiment as a bash script, with the timeline in its comments. Its error lists everything that the
-// script cannot do.
+// Write renders an experiment as a bash script, with the timeline embedded in its comments. The error lists every part
+// of the scenario that the script cannot reproduce.
 func Write(runs []*Recording, t *Timeline) (string, error) {
 	w := &writer{Recording: runs[0], timeline: t}
 	for _, r := range runs {
@@ -39,12 +39,12 @@ func Write(runs []*Recording, t *Timeline) (string, error) {
 	return document, nil
 }
 
-// writer translates the first run.
+// scriptWriter translates the first recorded run into a bash script.
 type writer struct {
 	*Recording
 	timeline *Timeline
 	refused  []string
-	caveats  []string // where the real fault differs from ksim's
+	caveats  []string // notes on how the real faults differ from the simulated ones
 }
 
 func add(list *[]string, format string, args ...any) {
@@ -59,7 +59,8 @@ func (w *writer) refuse(step int, format string, args ...any) {
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// check refuses what the script cannot do, and notes what it does differently.
+// check records an error for everything in the run that the script cannot reproduce, and a caveat for everything it
+// reproduces differently.
 func (w *writer) check(r *Recording) {
 	for _, p := range r.result.Traffic {
 		if !observable(&p) {
@@ -107,14 +108,15 @@ func (w *writer) check(r *Recording) {
 	}
 }
 
-// checkHost refuses a word that the script's ssh would not find among the machines, such as the shared address.
+// checkHost rejects an ssh destination that is not the name of a machine, such as the load balancer's address, because
+// the script's ssh wrapper could not resolve it.
 func (w *writer) checkHost(step int, name string) {
 	if !slices.ContainsFunc(w.scenario.Spec.Machines(), func(m spec.Machine) bool { return m.Name == name }) {
 		w.refuse(step, "ssh %s: in the script, the first word after ssh must be the name of a machine", name)
 	}
 }
 
-// header says what the document is, and where it differs from the scenario.
+// header returns the script's opening comment, which names the scenario and lists the caveats.
 func (w *writer) header() string {
 	text := fmt.Sprintf("An experiment for a real cluster, written by ksim from: %s\n", oneLine(w.timeline.Scenario))
 	for _, caveat := range w.caveats {
@@ -123,15 +125,15 @@ func (w *writer) header() string {
 	return commented(text)
 }
 
-// quote writes a word for bash.
+// quote quotes a word for use in bash.
 func quote(word string) string {
-	quoted, _ := syntax.Quote(word, syntax.LangBash) // it fails only for a zero byte, which bash cannot have
+	quoted, _ := syntax.Quote(word, syntax.LangBash) // fails only for a NUL byte, which a bash word cannot contain
 	return quoted
 }
 
 func inSeconds(d time.Duration) string { return fmt.Sprint(d.Seconds()) }
 
-// hereDocument writes a text that bash does not expand.
+// hereDocument returns text as a quoted here-document, which bash does not expand.
 func hereDocument(text string) string {
 	end := "KSIM"
 	for strings.Contains(text, end) {
@@ -140,7 +142,7 @@ func hereDocument(text string) string {
 	return fmt.Sprintf("<<'%s'\n%s\n%s\n", end, strings.TrimRight(text, "\n"), end)
 }
 
-// hostFunction matches a function of host.sh.
+// hostFunction matches a function definition in host.sh.
 var hostFunction = regexp.MustCompile(`(?ms)^(\w+)\(\) \{.*?^\}\n`)
 
 func (w *writer) script() string {
@@ -172,7 +174,8 @@ func (w *writer) script() string {
 		"{{machines}}", machines, "{{scenario}}", own, "{{host functions}}", strings.Join(functions, " ")).Replace(script)
 }
 
-// steps writes the steps as they stand in the scenario: bash runs them, and fault is one of its functions.
+// steps renders the scenario's steps as bash functions. The commands are copied verbatim; the script defines "fault" as
+// a shell function.
 func (w *writer) steps() string {
 	var functions, calls, plan strings.Builder
 	for _, machine := range slices.Sorted(maps.Keys(w.scenario.Files)) {
@@ -189,7 +192,7 @@ func (w *writer) steps() string {
 		switch {
 		case s.When != "":
 			w.refuse(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
-			return "" // later steps may not have begun
+			return "" // stop here: later steps may not have started
 		case s.Interrupt != nil:
 			w.refuse(i, "interrupt: has no counterpart in a script; use the command timeout")
 		case s.At != nil:

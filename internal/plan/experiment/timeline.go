@@ -13,37 +13,39 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// Timeline is what a real cluster is expected to show. People may edit it, or write one.
+// Timeline describes the Events and probe results expected from a real cluster. Users may edit a generated timeline or
+// write their own.
 type Timeline struct {
 	Format     int                      `yaml:"timeline" must:"be there"`
 	Scenario   string                   `yaml:"scenario"`
 	Kubernetes string                   `yaml:"kubernetes"`
 	Seeds      int                      `yaml:"seeds"`
-	Settings   map[string]time.Duration `yaml:"settings"` // of the simulated cluster, to explain differences
+	Settings   map[string]time.Duration `yaml:"settings"` // settings of the simulated cluster, used to explain differences
 	Machines   []string                 `yaml:"machines"`
-	Workloads  []string                 `yaml:"workloads"` // namespace/name; events of other workloads are ignored
+	Workloads  []string                 `yaml:"workloads"` // each is namespace/name; Events of other workloads are ignored
 	Steps      []Step                   `yaml:"steps" must:"be there"`
 	Never      []Never                  `yaml:"never"`
-	Ends       *time.Duration           `yaml:"ends"` // since the first step; later events are ignored
+	Ends       *time.Duration           `yaml:"ends"` // time since the first step after which Events are ignored
 }
 
-// Step is a fault, or a step of the scenario that changes the cluster, with what follows until the next one.
+// Step is a fault or another cluster-changing scenario step, together with what is expected to happen before the next
+// step.
 type Step struct {
-	ID        string         `yaml:"id" must:"be there"` // as in the log: fault 1, step 3
+	ID        string         `yaml:"id" must:"be there"` // the ID used in the experiment log, such as "fault 1" or "step 3"
 	Run       string         `yaml:"run"`
-	At        time.Duration  `yaml:"at"`        // since the first step; it counts only if no log has the step
-	Tolerance time.Duration  `yaml:"tolerance"` // of At
-	Probed    *time.Duration `yaml:"probed"`    // for how long probes count; nil: until the next step
+	At        time.Duration  `yaml:"at"`        // time since the first step; used only if no log records this step
+	Tolerance time.Duration  `yaml:"tolerance"` // the allowed deviation from At
+	Probed    *time.Duration `yaml:"probed"`    // how long after the step probe results are evaluated; nil means until the next step
 	Expect    []Entry        `yaml:"expect"`
 }
 
-// Entry is the first event of a kind after a step, or a figure of a probe.
+// Entry is one expectation in a timeline: either the first Event of a kind after a step, or a probe metric.
 type Entry struct {
 	ID        string         `yaml:"id"`
 	Event     string         `yaml:"event"`
 	Of        string         `yaml:"of"`
-	After     string         `yaml:"after"` // the entry that In counts from; "": the step
-	In        *time.Duration `yaml:"in"`    // nil: at any time
+	After     string         `yaml:"after"` // ID of the entry from which In is measured; empty means from the step
+	In        *time.Duration `yaml:"in"`    // the expected delay; nil means any time
 	Probe     string         `yaml:"probe"`
 	Figure    string         `yaml:"figure" oneof:"longestOutage|lastFailure|p50Rise|p90Rise"`
 	Is        *time.Duration `yaml:"is"`
@@ -51,13 +53,13 @@ type Entry struct {
 	Optional  bool           `yaml:"optional"`
 }
 
-// Never is an event that must not happen, except where an entry expects it.
+// ForbiddenEvent is an Event that must not occur unless a timeline entry expects it.
 type Never struct {
 	Event string `yaml:"event" must:"be there"`
-	Of    string `yaml:"of"` // "": of anything
+	Of    string `yaml:"of"` // the event's subject; empty matches any subject
 }
 
-// These lines enclose the timeline in the comments of a script or of manifests.
+// These marker lines enclose the timeline in the comments of a script or manifest file.
 const (
 	timelineBegins = "# ---- expected timeline ----"
 	timelineEnds   = "# ---- end of the expected timeline ----"
@@ -65,7 +67,8 @@ const (
 
 var subject = regexp.MustCompile(`^(node/[^/ ]+|lease/[^/ ]+|workload/[^/ ]+/[^/ ]+|target of fault \d+)$`)
 
-// ReadTimeline reads the timeline in the comments of an experiment, or a YAML file that has nothing else.
+// ReadTimeline parses a timeline that is either embedded in the comments of an experiment script or given as a
+// standalone YAML file.
 func ReadTimeline(file string, data []byte) (*Timeline, error) {
 	text, embedded := uncommented(string(data))
 	if !embedded && !regexp.MustCompile(`\btimeline"?:`).MatchString(text) {
@@ -83,7 +86,8 @@ func ReadTimeline(file string, data []byte) (*Timeline, error) {
 	return t, problems.Err()
 }
 
-// uncommented returns the timeline in a document's comments, with each word in its old line and column.
+// extractTimeline returns the timeline embedded in a document's comments. Line and column positions are preserved for
+// error messages.
 func uncommented(document string) (text string, found bool) {
 	var b strings.Builder
 	inside := false
@@ -105,7 +109,7 @@ func uncommented(document string) (text string, found bool) {
 	return b.String(), true
 }
 
-// check reports what the types cannot.
+// validate reports the timeline errors that decoding alone does not catch.
 func (t *Timeline) check(d *source.Decoder) {
 	refuse := func(wrong bool, at any, format string, args ...any) {
 		if wrong {
@@ -171,7 +175,7 @@ const legend = `
 # The events under "never" must not happen, except as an entry expects them. You may edit all of this.
 `
 
-// comments returns the timeline as a block of comments.
+// comments renders the timeline as a block of comment lines.
 func (t *Timeline) comments() string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -207,7 +211,7 @@ func (t *Timeline) comments() string {
 	return timelineBegins + "\n" + commented(b.String()) + timelineEnds + "\n"
 }
 
-// flow writes keys and their values as a YAML map in one line. It leaves out what is not set.
+// flowMapping formats key-value pairs as a single-line YAML flow mapping, omitting unset values.
 func flow(pairs ...any) string {
 	var fields []string
 	for pair := range slices.Chunk(pairs, 2) {
@@ -228,7 +232,7 @@ func flow(pairs ...any) string {
 	return "{" + strings.Join(fields, ", ") + "}"
 }
 
-// commented turns each line into a comment of bash or YAML.
+// commentOut turns each line of text into a bash or YAML comment.
 func commented(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {

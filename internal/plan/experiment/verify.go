@@ -13,17 +13,18 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Hints are what the user knows beyond the files.
+// VerifyOptions holds information from the user that is not in the observed files.
 type Hints struct {
-	Start    time.Time         // of the first step; zero: not known
-	Until    *time.Duration    // since then; later steps and events are left out
-	Machines map[string]string // the timeline's names by the real ones
+	Start    time.Time         // time of the first step; zero if unknown
+	Until    *time.Duration    // time since the first step after which steps and events are ignored; nil means no limit
+	Machines map[string]string // maps real machine names to the names used in the timeline
 }
 
-// Report is how an observation compares with a timeline. Its JSON is the interface of ksim verify -o json.
+// Report is the result of comparing an observation with a timeline. Its JSON form is the output of "ksim verify -o
+// json".
 type Report struct {
 	Scenario   string    `json:"scenario"`
-	Verdict    string    `json:"verdict"` // pass or fail
+	Verdict    string    `json:"verdict"` // "pass" or "fail"
 	TimeZero   time.Time `json:"timeZero,omitzero"`
 	FoundBy    string    `json:"timeZeroFrom"`
 	Entries    []Row     `json:"entries"`
@@ -31,9 +32,9 @@ type Report struct {
 	Notes      []string  `json:"notes"`
 }
 
-// Row is an entry of the timeline with what was observed, or an event that no entry expects.
+// Row is one line of a Report: a timeline entry with its observed value, or an observed event that no entry expects.
 type Row struct {
-	Step      string          `json:"step,omitempty"` // "": the entry is one of never
+	Step      string          `json:"step,omitempty"` // the step ID; empty for entries of the timeline's "never" section
 	ID        string          `json:"id,omitempty"`
 	Event     string          `json:"event,omitempty"`
 	Of        string          `json:"of,omitempty"`
@@ -46,24 +47,24 @@ type Row struct {
 	Observed  *runner.Seconds `json:"observed,omitempty"`
 	Verdict   string          `json:"verdict"`
 	Failed    bool            `json:"failed"`
-	Reason    string          `json:"reason,omitempty"` // the likely one for a failure, or why it is not checked
+	Reason    string          `json:"reason,omitempty"` // the likely cause of a failure, or the reason the entry was not checked
 }
 
-// The verdicts of a row.
+// Possible values of Row.Verdict.
 const (
 	AsExpected = "as expected"
 	NotChecked = "not checked"
 	missing    = "missing"
-	absent     = "absent" // and optional
+	absent     = "absent" // an optional event did not occur
 	early      = "early"
 	late       = "late"
 	tooLow     = "too low"
 	tooHigh    = "too high"
 	forbidden  = "happened"
-	harmless   = "not predicted" // and not forbidden
+	harmless   = "not predicted" // the event occurred but was neither predicted nor forbidden
 )
 
-// comparison is a Report while it is made, for one time zero.
+// comparison holds the state needed to build a Report for one candidate time zero (the time of the first step).
 type comparison struct {
 	Report
 	*Timeline
@@ -71,13 +72,14 @@ type comparison struct {
 	names  names
 	phases []phase
 	end    time.Time
-	firsts map[key]time.Time    // those that no entry has claimed
-	found  map[*Entry]time.Time // when its event happened
-	unsure map[*Entry]bool      // the API has merged its event into a count
-	origin *Entry               // that time zero was computed from
+	firsts map[key]time.Time    // first occurrences of events that have not been matched to an entry
+	found  map[*Entry]time.Time // the time at which each entry's event occurred
+	unsure map[*Entry]bool      // entries whose event time is unknown because Kubernetes aggregated the event into a count
+	origin *Entry               // the entry from which time zero was inferred, if any
 }
 
-// Verify compares an observation with a timeline. An error means that the two cannot be compared.
+// Verify compares an observation with a timeline. Mismatches are listed in the Report; an error means that the two
+// could not be compared at all.
 func Verify(t *Timeline, o *Observation, hints Hints) (*Report, error) {
 	for _, real := range slices.Sorted(maps.Keys(hints.Machines)) {
 		name := hints.Machines[real]
@@ -91,7 +93,7 @@ func Verify(t *Timeline, o *Observation, hints Hints) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	empty := len(o.events) == 0 // then the absence of a forbidden or optional event proves nothing
+	empty := len(o.events) == 0 // without any events, the absence of a forbidden or optional event proves nothing
 	checked := func(r Row) bool { return r.Verdict != NotChecked && (!empty || r.Step != "" && r.Verdict != absent) }
 	if !slices.ContainsFunc(c.Entries, checked) {
 		return nil, errors.New("nothing can be checked: the files have no events, and none of the timeline's probes")
@@ -111,8 +113,9 @@ func Verify(t *Timeline, o *Observation, hints Hints) (*Report, error) {
 	return &c.Report, nil
 }
 
-// findZero compares with the time zero that the user or a log gives. Without one, it takes the first entry whose event
-// was observed as having come at the expected time. Of several such events it takes the one that fits best.
+// findTimeZero determines the time of the first step and returns the resulting comparison. The time comes from the user
+// or from a log. Otherwise it is inferred by assuming that the first observed entry's event occurred exactly when
+// expected; if several events match that entry, the best fit is used.
 func findZero(t *Timeline, o *Observation, hints Hints) (*comparison, error) {
 	if !hints.Start.IsZero() {
 		return compare(t, o, hints, phase{at: hints.Start}, nil).by("--start"), nil
@@ -180,13 +183,13 @@ func nodeCalled(name string) string {
 	return "node/" + name
 }
 
-// namesFor finds out which real node is which of the timeline. If nothing says so for a node that an entry is about, it
-// takes the first unknown node with that entry's event, and returns a note.
+// mapSubjects maps real nodes to the timeline's nodes. If neither a log nor the user identifies a node that an entry
+// refers to, it picks the first unmapped node with that entry's event and returns a note about the guess.
 func namesFor(t *Timeline, o *Observation, hints Hints, zero time.Time) (n names, notes []string) {
 	n = names{nodes: map[string]string{}, workloads: slices.Clone(t.Workloads)}
 	settled, targets := map[string]bool{}, map[string]bool{}
 	for _, given := range []map[string]string{o.machines, hints.Machines} {
-		for real, name := range given { // any order: into maps
+		for real, name := range given { // any order: the results are stored in maps
 			n.nodes[real], settled[nodeCalled(name)] = nodeCalled(name), true
 		}
 	}
@@ -264,8 +267,8 @@ func compare(t *Timeline, o *Observation, hints Hints, zero phase, origin *Entry
 	return c
 }
 
-// claim gives each entry its event. An event that falls just into the time of the next or the previous step, where no
-// entry expects it, still belongs to its entry.
+// matchEvents assigns an observed event to each timeline entry. An event that spills into the previous or next step
+// still matches its entry, provided that no entry of that step expects it.
 func (c *comparison) claim() {
 	for _, shift := range []int{0, 1, -1} {
 		for step := range c.phases {
@@ -289,7 +292,8 @@ func (c *comparison) claim() {
 
 func seconds(d *time.Duration) *runner.Seconds { return (*runner.Seconds)(d) }
 
-// judge compares one entry. If the user has cut the observation short, what is due later is not missing.
+// checkEntry compares one timeline entry with the observation. If the user truncated the observation with --until,
+// events due after the cutoff are not reported as missing.
 func (c *comparison) judge(step int, e *Entry, cut bool) Row {
 	row := Row{Step: c.Steps[step].ID, ID: e.ID, Event: e.Event, Of: e.Of, Probe: e.Probe, Figure: e.Figure,
 		After: e.After, Expected: seconds(cmp.Or(e.In, e.Is)), Tolerance: seconds(e.Tolerance), Optional: e.Optional,
@@ -337,7 +341,7 @@ func (c *comparison) judge(step int, e *Entry, cut bool) Row {
 	return row
 }
 
-// entry returns the one with that id; nil for "".
+// entryByID returns the timeline entry with the given ID, or nil if id is empty or unknown.
 func (c *comparison) entry(id string) *Entry {
 	for _, e := range c.entries() {
 		if e.ID == id && id != "" {
@@ -347,10 +351,10 @@ func (c *comparison) entry(id string) *Entry {
 	return nil
 }
 
-// due returns the latest time at which an entry's event is expected.
+// deadline returns the latest time at which an entry's event is expected.
 func (c *comparison) due(step int, e *Entry, depth int) time.Time {
 	from := c.phases[step].at.Add(c.phases[step].slack)
-	if cause := c.entry(e.After); cause != nil && depth < len(kinds) { // an edited timeline may have a circle
+	if cause := c.entry(e.After); cause != nil && depth < len(kinds) { // limit the depth: a hand-edited timeline may contain a cycle
 		from = c.found[cause]
 		if from.IsZero() {
 			from = c.due(step, cause, depth+1)
@@ -362,7 +366,8 @@ func (c *comparison) due(step int, e *Entry, depth int) time.Time {
 	return from.Add(*e.In + *e.Tolerance)
 }
 
-// measure compares the observed value with the window, which is wider if the time of the step is not known exactly.
+// checkTolerance sets the row's verdict by comparing the observed value with the expected range. slack widens the range
+// when the step's time is not known exactly.
 func (r *Row) measure(slack time.Duration, below, above string) {
 	r.Tolerance, r.Verdict = new(*r.Tolerance+runner.Seconds(slack)), AsExpected
 	if *r.Observed < *r.Expected-*r.Tolerance {
@@ -404,7 +409,7 @@ func (c *comparison) judgeProbe(step int, e *Entry, row Row, cut bool) Row {
 	return row
 }
 
-// judgeTheRest lists the events that no entry has claimed, and judges the entries of never by them.
+// checkUnmatched lists the events that matched no entry and checks them against the timeline's forbidden events.
 func (c *comparison) judgeTheRest() {
 	rest := slices.SortedFunc(maps.Keys(c.firsts), func(a, b key) int {
 		return cmp.Or(c.firsts[a].Compare(c.firsts[b]), cmp.Compare(a.event, b.event), cmp.Compare(a.of, b.of))
@@ -431,7 +436,8 @@ func (c *comparison) judgeTheRest() {
 	}
 }
 
-// explain names the setting that would explain why an event came early or late, with the values that would fit.
+// explain returns a hint that names the setting that would explain an early or late event, with the range of values
+// that fit the observation.
 func (c *comparison) explain(e, cause *Entry, row Row) string {
 	observed, tolerance := time.Duration(*row.Observed), time.Duration(*row.Tolerance)
 	setting := ""

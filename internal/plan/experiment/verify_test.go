@@ -30,7 +30,7 @@ func stamp(second int) string {
 	return nine.Add(time.Duration(second) * time.Second).Format(time.RFC3339)
 }
 
-// event writes an Event of core/v1 about kind/name.
+// eventJSON returns a core/v1 Event as JSON. about identifies the involved object as kind/name.
 func event(second int, reason, about string) string {
 	kind, name, _ := strings.Cut(about, "/")
 	return fmt.Sprintf(`{"kind": "Event", "metadata": {"name": "%s.%d", "namespace": "default"}, "reason": %q,
@@ -70,7 +70,7 @@ func TestVerdicts(t *testing.T) {
 	gone := func(second int, pod string) string { return event(second, eviction, "Pod/"+pod) }
 	const web = "web-dd66dcbb7-xbsgn"
 	lost, evicted := node(50, "worker-1"), gone(350, web)
-	for name, c := range map[string]struct{ events, log, want string }{ // any order
+	for name, c := range map[string]struct{ events, log, want string }{ // any order: each test case is independent
 		"as expected":      {lost + evicted, answers(1, 4, 5), "pass: ok, ok, absent, ok, ok, ok"},
 		"a long outage":    {lost + evicted, answers(1, 7), "fail: ok, ok, absent, too high, ok, ok"},
 		"without a log":    {lost + evicted, "", "pass: -, ok, absent, -, ok, ok"},
@@ -127,7 +127,8 @@ func TestEveryFormOfEventsIsRead(t *testing.T) {
 	} {
 		assert.Equal(t, seconds(new(50*time.Second)), verified(t, byHand, Hints{Start: nine}, text).Entries[0].Observed, text)
 	}
-	// The second of three equal events has left no time, so the third says nothing about the first after the step.
+	// An aggregated Event with count 3 has no timestamp for its second occurrence, so the first occurrence after the step
+	// is unknown.
 	merged := `{"reason": "NodeNotReady", "involvedObject": {"kind": "Node", "name": "worker-1"}, "count": 3,
 	  "firstTimestamp": "` + stamp(-500) + `", "lastTimestamp": "` + stamp(200) + `"}`
 	assert.Equal(t, NotChecked, verified(t, byHand, Hints{Start: nine}, merged).Entries[0].Verdict)
@@ -148,7 +149,7 @@ func TestMistakesAreToldWithTheirPlace(t *testing.T) {
 		_, err := ReadTimeline("x.sh", []byte("#!/bin/bash\n"+timelineBegins+"\n"+text.String()+timelineEnds+"\necho\n"))
 		assert.ErrorContains(t, err, c.said)
 	}
-	for text, said := range map[string]string{ // any order
+	for text, said := range map[string]string{ // any order: each test case is independent
 		"":                                   "it is empty",
 		"LAST SEEN  TYPE  REASON\n":          "it is text",
 		`{"items": [{"kind": "Pod"}]}`:       "item 1: this Pod is not an Event",

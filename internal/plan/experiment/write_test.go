@@ -27,7 +27,8 @@ func everyFault(t *testing.T) string {
 	return string(text)
 }
 
-// TestEveryVerbIsTried: a new verb of fault needs a translation or a refusal, and a place in these tests.
+// TestEveryFaultVerbIsCovered ensures that each new fault verb is added to the test scenario, so that the script must
+// either translate or reject it.
 func TestEveryVerbIsTried(t *testing.T) {
 	for line := range strings.Lines(shell.FaultList()) {
 		if words := strings.Fields(line); words[0] == "fault" && strings.Contains(script, "\n  "+words[1]+")") {
@@ -36,7 +37,7 @@ func TestEveryVerbIsTried(t *testing.T) {
 	}
 }
 
-// stubs stand in for ssh and kubectl. They only note their calls: ssh never runs what it is sent.
+// stubs holds fake ssh and kubectl commands. They only log their calls; the ssh stub never executes the remote command.
 var stubs = map[string]string{
 	"ssh": `while [ "$1" = -o ]; do shift 2; done
 case "$*" in
@@ -55,15 +56,15 @@ drain*) echo "kubectl $*" >>"$CALLS" ;;
 esac`,
 }
 
-// runScript runs a script in which the workers are called node-a and node-b. Its PATH has only the stubs and harmless
-// tools. It returns the calls of the stubs, and the script's folder.
+// runScript runs an experiment script with the workers renamed to node-a and node-b, and with only the stubs and
+// harmless tools on its PATH. It returns the logged stub calls and the script's directory.
 func runScript(t *testing.T, script, argument, answer string) (calls, folder string, err error) {
 	bash, err := exec.LookPath("bash")
 	if err != nil || exec.Command(bash, "-c", `test -n "$EPOCHREALTIME" && command -v timeout`).Run() != nil {
 		t.Skip("it needs bash 5 and GNU's core utilities")
 	}
 	folder = t.TempDir()
-	for name, text := range stubs { // any order: files
+	for name, text := range stubs { // any order: each stub is written to its own file
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte("#!"+bash+"\n"+text+"\n"), 0o755))
 	}
 	for tool := range strings.FieldsSeq("awk bash cat comm cp date grep ls mkdir mktemp realpath rm sed sleep tail tee " +
@@ -138,7 +139,7 @@ func TestTheScriptFindsMovingTargetsOnTheRealCluster(t *testing.T) {
 	}
 }
 
-// The script has no function for such a probe, and would stop before the first step.
+// The script has no function for heartbeat probes, so including one would abort the script before the first step.
 func TestAProbeOfHeartbeatsIsLeftOut(t *testing.T) {
 	t.Parallel()
 	script, err := written(t, `{ksim: 1, name: x, duration: 5s, cluster: {workers: 1},

@@ -11,24 +11,25 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Answer sums up a review in a few sentences.
+// Answer summarizes a review in a few sentences.
 type Answer struct {
 	Verdict  string    `json:"verdict"`
 	Findings []Finding `json:"findings"`
 }
 
-// Finding is what the runs say about one topic.
+// Finding summarizes what the runs show about one topic, such as latency or data loss.
 type Finding struct {
 	Topic string   `json:"topic"`
 	Text  string   `json:"text"`
-	Runs  []string `json:"runs,omitempty"` // that show it, where no table names them
+	Runs  []string `json:"runs,omitempty"` // commands that reproduce the finding, if no table lists them
 
-	behind map[string]string // by the topologies that are clearly worse than another one, in what way
+	behind map[string]string // maps the name of each topology that is clearly worse than another to a description of the drawback
 }
 
 func newFinding(topic string) Finding { return Finding{Topic: topic, behind: map[string]string{}} }
 
-// Main returns the promises on which the verdict rests. The others follow writes, but for some seconds.
+// PrimarySLOs returns the SLOs on which the verdict is based. The remaining SLOs track API writes to within a few
+// seconds.
 func (r *Review) Main() []Promise {
 	return slices.DeleteFunc(r.Topologies[0].tested(), func(p Promise) bool {
 		return p != Write && p != App && p != Heartbeat
@@ -45,10 +46,11 @@ func (r *Review) answer() Answer {
 	return Answer{r.verdict(all), all}
 }
 
-// doubt is the drawback of a topology that loses many more minutes of writes on average, which may still be chance.
+// uncertainDrawback describes a topology whose mean write downtime is much higher than another's, although the
+// difference is not statistically significant.
 const doubt = "perhaps more minutes without API writes"
 
-// drawback returns the first finding in which a topology is behind; "": there is none.
+// drawback returns the first drawback that the findings list for topology t, or "" if there is none.
 func (r *Review) drawback(findings []Finding, t *Result) string {
 	for _, f := range findings {
 		if f.behind[t.Name] != "" {
@@ -64,7 +66,7 @@ func (r *Review) drawback(findings []Finding, t *Result) string {
 	return ""
 }
 
-// verdict names the topologies without a drawback, and the drawbacks of the others.
+// verdict returns a sentence that names the topologies without drawbacks and lists the drawbacks of the others.
 func (r *Review) verdict(findings []Finding) string {
 	var favoured, others []*Result
 	var drawbacks []string
@@ -111,7 +113,7 @@ func names(results []*Result) (all []string) {
 	return all
 }
 
-// minutes compares the topology that loses the fewest minutes of a promise with each other one.
+// downtimeFinding compares the topology with the least annual downtime for SLO p with each of the other topologies.
 func (r *Review) minutes(p Promise) Finding {
 	total := func(t *Result) float64 { return t.Promises[p].MinutesPerYear.Total() }
 	fewer := func(a, b *Result) int { return cmp.Or(cmp.Compare(total(a), total(b)), cmp.Compare(a.Name, b.Name)) }
@@ -161,7 +163,8 @@ func (r *Review) minutes(p Promise) Finding {
 	return f
 }
 
-// undecided tells the minutes of topologies of which none loses fewer, in their own order so that none seems to win.
+// describeTie lists the annual downtime of each topology when none is clearly better. It keeps the input order so that
+// no topology appears to win.
 func (r *Review) undecided(p Promise, open bool) string {
 	var each []string
 	for _, t := range r.Topologies {
@@ -174,7 +177,8 @@ func (r *Review) undecided(p Promise, open bool) string {
 	return said + " The minutes a year are " + listed(each, "and") + "."
 }
 
-// weakSpots names the parts whose failure alone stops writes, also those that have no rate and so cost no minutes.
+// singlePointsOfFailure lists the units whose failure alone stops API writes, including units that have no failure rate
+// and therefore add no downtime.
 func (r *Review) weakSpots() Finding {
 	var said []string
 	for _, s := range together(r.Topologies, func(t *Result) []Sentence {
@@ -196,7 +200,7 @@ func (r *Review) weakSpots() Finding {
 	return Finding{Topic: "Weak spots", Text: strings.Join(said, " ")}
 }
 
-// uncounted names the topologies whose minutes lack the failures of their load balancer.
+// uncountedBalancerFinding names the topologies whose downtime does not include load balancer failures.
 func (r *Review) uncounted() Finding {
 	all := names(slices.DeleteFunc(slices.Clone(r.Topologies), func(t *Result) bool { return !t.infallible }))
 	if all == nil {
@@ -207,7 +211,7 @@ func (r *Review) uncounted() Finding {
 		"what your provider's SLA allows: 99.99 % is 53 minutes a year."}
 }
 
-// Latency writes the time of a request, given in seconds.
+// FormatLatency formats a request latency given in seconds. Zero is rendered as "-".
 func Latency(seconds float64) string {
 	if seconds == 0 {
 		return "-"
@@ -215,7 +219,7 @@ func Latency(seconds float64) string {
 	return runner.Latency(time.Duration(seconds * float64(time.Second)))
 }
 
-// speed compares the times of writes in healthy clusters, each with its worst leader.
+// latencyFinding compares the write latency of the healthy clusters, each with its worst etcd leader placement.
 func (r *Review) speed() Finding {
 	if r.Topologies[0].Notable() == nil {
 		return Finding{}
@@ -254,10 +258,11 @@ func (r *Review) speed() Finding {
 	return f
 }
 
-// alarms tells how soon dead workers are noticed, and the price of that, if the topologies differ in either. Alarms are
-// too rare in the runs to put a topology behind. A shorter wait does, because the runs have no short interruptions.
+// failureDetectionFinding reports how quickly dead workers are detected and how many false NotReady alarms occur, if
+// the topologies differ in either. False alarms are too rare in the runs to count as a drawback on their own. A shorter
+// grace period does count, because the runs contain no brief network interruptions that would reveal its cost.
 func (r *Review) alarms() Finding {
-	const sooner, more = 15, 3 // chosen: heartbeats come every ten seconds; one alarm in four runs of the reboots
+	const sooner, more = 15, 3 // Heuristics: heartbeats are 10s apart, and 3 alarms a year is one alarm in four reboot runs.
 	f, noisy := newFinding("Dead workers"), false
 	var noticed, wrong []string
 	for _, t := range r.Topologies {
@@ -286,7 +291,7 @@ func (r *Review) alarms() Finding {
 	return f
 }
 
-// Often says how often a restore is needed.
+// Frequency describes how often an etcd restore is needed, such as "once in 20 years".
 func (r *Restored) Often() string {
 	switch {
 	case r.PerYear == 0:
@@ -297,7 +302,8 @@ func (r *Restored) Often() string {
 	return "once in " + Digits(1/r.PerYear) + " years"
 }
 
-// restores tells how often a backup is needed and what its restore costs, if a single disk can make it necessary.
+// restoreFinding reports how often etcd must be restored from a backup and what a restore costs. It is empty if several
+// topologies are compared and all need a restore equally often.
 func (r *Review) restores() Finding {
 	if r.Topologies[0].Restore == nil {
 		return Finding{}

@@ -11,8 +11,8 @@ import (
 	"ksim/internal/scenario/availability"
 )
 
-// imagined returns a study whose runs are made up: a common cause stops writes, and the reboots cost so many seconds.
-// With stops, the loss of that machine stops writes, too, but no heartbeat.
+// fakeStudy returns a study with fabricated observations: common-cause failures stop writes, and reboots cost the given
+// number of seconds. If stops names a machine, losing it also stops writes, but not heartbeats.
 func imagined(t *testing.T, topology string, reboots float64, stops string) *Study {
 	t.Helper()
 	found, err := scenario.NamedTopology(topology)
@@ -29,7 +29,7 @@ func imagined(t *testing.T, topology string, reboots float64, stops string) *Stu
 				write.Lost = reboots
 			}
 			o := &Observation{Down: []map[Promise]Phase{{Write: write, Heartbeat: {}}}, Back: []map[Promise]Phase{{}}}
-			for range 4 { // equal runs leave nothing to chance
+			for range 4 { // identical samples have zero variance
 				p.Saw(o)
 			}
 		}
@@ -37,8 +37,9 @@ func imagined(t *testing.T, topology string, reboots float64, stops string) *Stu
 	return s
 }
 
-// External etcd saves seconds at each reboot, and is one more group of machines that a common cause can stop. Twelve
-// reboots of 10 s less are 2 minutes, and so are common causes of 6 % (0.56 failures of 60 minutes).
+// External etcd saves a few seconds per reboot but adds a group of machines that a common cause can take down. Twelve
+// reboots that are 10s shorter save 2 minutes, which equals the cost of a 6% common-cause share (of 0.56 failures a
+// year, 60 minutes each).
 func TestAnOrderThatCommonCausesTurnRoundIsOpen(t *testing.T) {
 	const stacked, external = "stacked-3-two-balancers", "external-3+3-two-balancers"
 	review := func(stackedLoses, externalLoses float64) *Review {
@@ -61,7 +62,8 @@ func TestAnOrderThatCommonCausesTurnRoundIsOpen(t *testing.T) {
 		r.Answer.Verdict)
 }
 
-// The lines that explain the minutes add up to them, and each is a product that a reader can repeat.
+// The listed causes must sum to the total downtime, and each must be a product of rate and duration that a reader can
+// recompute.
 func TestCausesAddUpToTheMinutes(t *testing.T) {
 	r := NewReview([]*Study{imagined(t, "stacked-3", 120, "lb-1")}, *usualRates(t))
 	sum, total := r.Topologies[0].Promises[Write], 0.0
@@ -77,15 +79,16 @@ func TestCausesAddUpToTheMinutes(t *testing.T) {
 		[]any{sum.Causes[1].What, sum.Causes[1].Each, sum.Causes[1].Minutes})
 }
 
-// Heartbeats are reported for all topologies as soon as workers and people outside fare differently in one of them.
+// Heartbeats are reported for all topologies as soon as one topology has a failure that affects external clients but
+// not the workers.
 func TestHeartbeatsAreReportedWhereWorkersHaveTheirOwnWay(t *testing.T) {
-	for stops, want := range map[string][]Promise{"": {Write}, "cp-1": {Write, Heartbeat}} { // any order: each by itself
+	for stops, want := range map[string][]Promise{"": {Write}, "cp-1": {Write, Heartbeat}} { // any order: each test case is independent
 		r := NewReview([]*Study{imagined(t, "stacked-2", 1, ""), imagined(t, "stacked-3", 1, stops)}, *usualRates(t))
 		assert.Equal(t, want, r.Topologies[0].tested())
 	}
 }
 
-// variant returns a study of a built-in topology with one field changed.
+// variantStudy returns a study of a built-in topology with one field overridden.
 func variant(t *testing.T, topology, field, value string) *Study {
 	t.Helper()
 	found, err := scenario.NamedTopology(topology)
@@ -103,8 +106,8 @@ func observed(t *testing.T, p Play) *Observation {
 	return o
 }
 
-// With two members in zone a and one in b, a leader in a commits without the other zone. A leader in b needs one round
-// trip of 50 ms for that, and the API servers in a need another one to reach it.
+// With two etcd members in zone a and one in zone b, a leader in a commits without crossing zones. A leader in b needs
+// a 50 ms round trip to commit, and the API servers in a need another to reach the leader.
 func TestThePlaceOfTheLeaderDecidesHowSlowWritesAre(t *testing.T) {
 	s := variant(t, "two-locations", "network.betweenZones", "25ms")
 	s.trials = s.trials[:2]
@@ -117,7 +120,8 @@ func TestThePlaceOfTheLeaderDecidesHowSlowWritesAre(t *testing.T) {
 		states[0].Run)
 }
 
-// The time of the restore comes from the run; the wait for a disk and the age of the backup come from the rates.
+// The duration of the restore is measured in the run; the disk replacement time and the backup age come from the
+// configured rates.
 func TestARestoreHasARecoveryTimeAndARecoveryPoint(t *testing.T) {
 	s := variant(t, "single", "workers", "1")
 	s.Parts = s.Parts[3:4]
@@ -134,7 +138,8 @@ func TestARestoreHasARecoveryTimeAndARecoveryPoint(t *testing.T) {
 	assert.Positive(t, r.WritesLost)
 }
 
-// Without the only load balancer, the three workers are healthy and cannot say so. A dead worker is no false alarm.
+// When the only load balancer fails, the three healthy workers cannot send heartbeats and count as false alarms. A
+// worker that really died does not.
 func TestWorkersAreWatched(t *testing.T) {
 	s := variant(t, "stacked-3", "flags.kube-controller-manager.node-monitor-grace-period", "20s")
 	require.Equal(t, []string{"worker-1", "lb-1"}, s.names(sequence{3, 6}))

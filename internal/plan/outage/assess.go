@@ -11,7 +11,7 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// assess sums up what the runs have shown, with the rates at which parts fail.
+// assess combines the study's runs with the given failure rates into a Result.
 func (s *Study) assess(rates *availability.Rates) *Result {
 	r := &Result{Name: s.Name, Title: s.Title, Promises: s.minutes(rates), Slow: s.timings(),
 		Guidance: append([]runner.Crossing{}, runner.Guidance(s.Spec)...), Alarms: s.alarms(rates),
@@ -21,10 +21,10 @@ func (s *Study) assess(rates *availability.Rates) *Result {
 			r.Machines++
 		}
 	}
-	for _, all := range s.played { // any order: they are counted
+	for _, all := range s.played { // any order: the runs are only counted
 		r.Runs += len(all)
 	}
-	for p, sum := range r.Promises { // any order: each by itself
+	for p, sum := range r.Promises { // any order: each SLO is summarized independently
 		sum.Worst = s.worst(p)
 		sum.Minimal = [][]string{}
 		sum.Causes = s.causes(p, sum, rates)
@@ -46,7 +46,7 @@ func (s *Study) assess(rates *availability.Rates) *Result {
 	return r
 }
 
-// promises returns the promises that the scenario tests.
+// testedSLOs returns the SLOs that the study's runs measure.
 func (s *Study) promises() []Promise {
 	return slices.DeleteFunc(Promises(), func(p Promise) bool {
 		_, tested := s.samples(0)[0].Down[0][p]
@@ -73,11 +73,11 @@ func (s *Study) result(q sequence, order bool) Set {
 	return r
 }
 
-// noticeable is by how many lost seconds two orders of the same failures may differ by chance. chosen: a few requests
-// of a probe that sends one every ten seconds.
+// maxOrderNoise is the difference in downtime, in seconds, that two orderings of the same failures may show by chance.
+// A heuristic: a few requests of a probe that sends one every ten seconds.
 const noticeable = 60
 
-// differ reports whether two orders of the same failures lose something else.
+// impactDiffers reports whether two orderings of the same failures have a different impact on any SLO.
 func (s *Study) differ(a, b sequence) bool {
 	return slices.ContainsFunc(s.promises(), func(p Promise) bool {
 		lost := func(q sequence) (seconds float64) {
@@ -91,7 +91,7 @@ func (s *Study) differ(a, b sequence) bool {
 	})
 }
 
-// minutes returns what depends on the rates: the minutes a year, and how often outages begin.
+// annualDowntime computes the rate-dependent results for each SLO: minutes of downtime and number of outages per year.
 func (s *Study) minutes(rates *availability.Rates) map[Promise]*Summary {
 	var parts []availability.Part
 	for i := range s.Parts {
@@ -109,7 +109,7 @@ func (s *Study) minutes(rates *availability.Rates) map[Promise]*Summary {
 			minutes.Planned += perYear * loss.Failover / 60
 			sum.DuringWork += perYear * s.risk(i, parts, lost)
 		}
-		for down, share := range year.Shares { // any order: sorted below
+		for down, share := range year.Shares { // any order: the result is sorted below
 			common := slices.ContainsFunc(down.Parts(), func(i int) bool { return s.Parts[i].Kind == Common })
 			sum.Shares = append(sum.Shares, Share{s.names(down.Parts()), share, common})
 		}
@@ -129,8 +129,9 @@ func (s *Study) minutes(rates *availability.Rates) map[Promise]*Summary {
 	return all
 }
 
-// risk returns how many outages begin because something fails while planned work has a machine out of service, although
-// the cluster could do without either of them. At any time of the work, that is one of the machines.
+// outagesDuringMaintenance returns the expected number of outages per maintenance round that occur because a unit fails
+// while a machine is out of service, where the cluster would tolerate either event alone. It assumes that exactly one
+// machine is out of service at any time during maintenance.
 func (s *Study) risk(work int, parts []availability.Part, lost losses) float64 {
 	outages, machines := 0.0, s.works[work].Machines
 	took := s.samples(len(s.Parts) + work)[0].Took
@@ -156,11 +157,11 @@ func (s *Study) risk(work int, parts []availability.Part, lost losses) float64 {
 
 const secondsInAYear = 365 * 24 * 3600
 
-// minimal returns the minimal cut sets: the smallest sets that stop a promise until something is repaired. That all
-// machines of a kind are such a set needs no telling.
+// minimalCutSets returns the smallest sets of failed units that violate SLO p until a repair. Common-cause groups, such
+// as "all workers", are omitted as obvious.
 func (s *Study) minimal(p Promise) []sequence {
 	var all []sequence
-	for _, set := range s.sets() { // a part of a set comes before it
+	for _, set := range s.sets() { // subsets are listed before their supersets
 		contained := func(other sequence) bool { return s.contains(set, other) }
 		if s.Parts[set[0]].Kind != Common && !slices.ContainsFunc(all, contained) &&
 			s.mean(set, nil, p).Settled >= availability.Lasting {
@@ -170,9 +171,8 @@ func (s *Study) minimal(p Promise) []sequence {
 	return all
 }
 
-// contains reports whether everything that goes down with the second set also goes down with the first. A process that
-// hangs is another failure than the loss of its machine, and may be worse: it keeps its place, where a dead one is
-// replaced.
+// contains reports whether every unit that fails in other also fails in set. A hung process is not implied by the loss
+// of its machine and may be worse: it keeps its role, whereas a dead process is replaced.
 func (s *Study) contains(set, other sequence) bool {
 	var machines []string
 	for _, p := range s.parts(set) {
@@ -185,8 +185,8 @@ func (s *Study) contains(set, other sequence) bool {
 	})
 }
 
-// worst returns the longest outage. One that ends only by hand is longer than one that ends with the repair, and that
-// is longer than one that the cluster ends by itself.
+// worstOutage returns the longest outage of SLO p. An outage that needs manual recovery ranks above one that ends with
+// the repair, which ranks above one from which the cluster recovers on its own.
 func (s *Study) worst(p Promise) Worst {
 	worst, longest := Worst{Failed: []string{}, Outage: "0s"}, []float64{0, 0, 0}
 	for _, set := range s.sets() {

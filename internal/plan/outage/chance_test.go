@@ -19,20 +19,21 @@ import (
 	"ksim/internal/thorough"
 )
 
-// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+// These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
-// record plays real runs for testdata/samples.json.gz. Sixteen seeds take a minute of processor time for each file.
+// recordFlag records real simulation runs into testdata/samples.json.gz. Sixteen seeds take about one CPU minute per
+// topology file.
 var record = flag.Int("record", 0, "with -run Recorded: play so many seeds of planned work, and a quarter as many "+
 	"of each failure, for each file of testdata/same that has no recorded runs yet")
 
 const recorded = "testdata/samples.json.gz"
 
-// bank has what real runs of a cluster have shown, by group of parts, seed, and part.
+// sampleBank holds the recorded observations of one cluster, indexed by group name, seed and unit.
 type bank map[string][][]*Observation
 
-// readBanks returns a bank for each file of testdata/same. All describe the same cluster: names differ, zones are
-// permuted, or there is a worker more, on which no pod can run.
+// readBanks returns a sampleBank for each file in testdata/same. All files describe equivalent clusters that differ
+// only in names, in the order of zones, or by an extra worker that can run no pods.
 func readBanks(t *testing.T) map[string]bank {
 	t.Helper()
 	file, err := os.Open(recorded)
@@ -49,7 +50,7 @@ func TestRecordedRunsBelongToTheFiles(t *testing.T) {
 	files, err := filepath.Glob("testdata/same/*.yaml")
 	require.NoError(t, err)
 	if *record == 0 {
-		for name, b := range readBanks(t) { // any order: each by itself
+		for name, b := range readBanks(t) { // any order: each file is checked independently
 			assert.Contains(t, files, filepath.Join("testdata/same", name))
 			for _, g := range studyOfFile(t, filepath.Join("testdata/same", name)).groups {
 				assert.Len(t, b[g.name][0], len(g.parts), "%s: %s", name, g.name)
@@ -101,7 +102,7 @@ func studyOfFile(t *testing.T, file string) *Study {
 	return NewStudy(found, 1, false, 90*time.Second)
 }
 
-// saw records a block of runs: those of one seed.
+// recordSeed records one seed's observations for all units of group g.
 func (s *Study) saw(g group, block []*Observation) {
 	for k, part := range g.parts {
 		Play{s, sequence{part}, 1}.Saw(block[k])
@@ -115,10 +116,11 @@ func usualRates(t *testing.T) *availability.Rates {
 	return &rates
 }
 
-// Other names, other zones, and a worker more on which no pod can run: nobody loses fewer minutes.
+// Clusters that differ only in names, in zones, or by a worker that can run no pods must not be ranked above one
+// another.
 func TestTheSameClusterUnderOtherNamesIsNotRanked(t *testing.T) {
 	var studies []*Study
-	for name, b := range readBanks(t) { // any order: it changes nothing
+	for name, b := range readBanks(t) { // any order: the comparison does not depend on the order of the studies
 		s := studyOfFile(t, filepath.Join("testdata/same", name))
 		for _, g := range s.groups {
 			for _, block := range b[g.name] {
@@ -132,20 +134,21 @@ func TestTheSameClusterUnderOtherNamesIsNotRanked(t *testing.T) {
 	}
 }
 
-// pool joins the runs of the clusters that differ in names only.
+// pooledBank merges the recorded runs of the clusters that differ only in names.
 func pool(t *testing.T) bank {
 	t.Helper()
 	all := bank{}
 	banks := readBanks(t)
 	for _, name := range []string{"plan-a.yaml", "plan-b.yaml", "plan-c.yaml", "plan-d.yaml"} {
-		for group, blocks := range banks[name] { // any order: each has its own list
+		for group, blocks := range banks[name] { // any order: each group is appended to its own list
 			all[group] = append(all[group], blocks...)
 		}
 	}
 	return all
 }
 
-// drawn is a study that gets its runs from a bank. Two of them have no run in common.
+// replayStudy is a study that takes its observations from a sampleBank instead of simulating. The two studies of a pair
+// never share a run.
 type drawn struct {
 	*Study
 	from   bank
@@ -176,7 +179,7 @@ func (d drawn) play(t *testing.T, plays []Play) {
 	}
 }
 
-// compareDrawn compares studies as ksim topology compare does.
+// compareReplayed compares replayed studies in the same way as "ksim topology compare".
 func compareDrawn(t *testing.T, all []drawn, rates *availability.Rates) []Comparison {
 	t.Helper()
 	var studies []*Study
@@ -193,8 +196,8 @@ func compareDrawn(t *testing.T, all []drawn, rates *availability.Rates) []Compar
 	return compare(sampled(studies, rates))
 }
 
-// A cluster is compared with itself a hundred times, each time with other runs. By chance, one of them may seem better;
-// that happens in at most 9 of 100 comparisons of a promise.
+// This test compares a cluster with itself 100 times, each time with different runs. One side may appear better by
+// chance, but in at most 9 of the 100 comparisons per SLO.
 func TestIdenticalClustersAreHardlyEverRanked(t *testing.T) {
 	b := pool(t)
 	rates := usualRates(t)
@@ -212,12 +215,12 @@ func TestIdenticalClustersAreHardlyEverRanked(t *testing.T) {
 		t.Log(p, said[p])
 		assert.LessOrEqual(t, said[p][Fewer], 9, "%s", p)
 	}
-	for _, p := range []Promise{Write, Read} { // those that vary least
+	for _, p := range []Promise{Write, Read} { // the SLOs with the lowest variance
 		assert.Greater(t, said[p][Same], 90, "%s", p)
 	}
 }
 
-// The order in which topologies are named changes no number.
+// The order in which topologies are listed must not affect any result.
 func TestTheOrderOfTopologiesChangesNothing(t *testing.T) {
 	b, rates := pool(t), usualRates(t)
 	all, other := b.draw(t, rand.New(rand.NewPCG(2, 2))), b.draw(t, rand.New(rand.NewPCG(2, 2)))
@@ -229,7 +232,7 @@ func TestTheOrderOfTopologiesChangesNothing(t *testing.T) {
 	}
 }
 
-// The interval of 20 seeds holds the mean of all that were recorded in 90 to 99 of 100 cases.
+// A confidence interval from 20 seeds must contain the mean of all recorded runs in 90% to 99% of trials.
 func TestIntervalsHoldTheTrueMean(t *testing.T) {
 	thorough.Skip(t)
 	b := pool(t)

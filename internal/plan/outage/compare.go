@@ -9,42 +9,43 @@ import (
 	"ksim/internal/scenario/availability"
 )
 
-// Verdict is what may be said about the minutes of two topologies.
+// Verdict is the outcome of comparing the annual downtime of two topologies.
 type Verdict string
 
-// The verdicts.
+// Possible outcomes of a Comparison.
 const (
-	Fewer Verdict = "fewer" // the first one loses fewer
-	Same  Verdict = "same"  // about as many
-	Open  Verdict = "open"  // these runs do not tell them apart, or common causes decide
+	Fewer Verdict = "fewer" // topology A has less downtime than B
+	Same  Verdict = "same"  // both topologies have about the same downtime
+	Open  Verdict = "open"  // the runs cannot distinguish the topologies, or the result depends on common-cause failures
 
-	turned Verdict = "turned" // in statements: Open, because common causes decide
+	turned Verdict = "turned" // used only for report text: inconclusive because of common-cause failures
 )
 
-// Comparison compares the minutes a year that two topologies lose of a promise.
+// Comparison compares the annual downtime of two topologies for one SLO.
 type Comparison struct {
 	Promise Promise `json:"promise"`
-	A       string  `json:"a"` // the one with fewer minutes
+	A       string  `json:"a"` // the topology with the lower mean downtime
 	B       string  `json:"b"`
-	// Ratio holds the minutes of A divided by those of B, as far as chance decides.
+	// Ratio is the confidence interval for the downtime of A divided by the downtime of B.
 	Ratio [2]float64 `json:"ratio"`
 	Says  Verdict    `json:"says"`
-	// Turns says how the order depends on common causes, if that is why it is open.
+	// CommonCauseNote explains how the ranking depends on common-cause failures, if that is why the comparison is
+	// inconclusive.
 	Turns string `json:"turns,omitempty"`
 
-	sides  [2]int // the topologies, in the order of the results
+	sides  [2]int // indexes of A and B in the list of results
 	misses float64
 }
 
-// Two topologies are alike within a quarter, since rates are no more precise, and differ if the better one has a tenth
-// less. chosen, both.
+// Heuristic thresholds for downtime ratios. Two topologies are equivalent if they are within 25% of each other, since
+// the failure rates are no more precise than that. One is better only if the ratio is at least 1.1.
 const (
 	alike   = 1.25
 	differs = 1.1
 )
 
-// compare compares each promise of each pair. All intervals together hold the true ratios in 95 of 100 cases, although
-// there are several and each is looked at several times.
+// compare compares every pair of topologies on every SLO. The confidence intervals are corrected for multiple
+// comparisons and repeated interim analyses, so that together they have 95% coverage.
 func compare(results []*Result) []Comparison {
 	all := []Comparison{}
 	promises := results[0].tested()
@@ -75,7 +76,7 @@ func compare(results []*Result) []Comparison {
 	return all
 }
 
-// verdict is Says, but it tells apart the two reasons for Open.
+// verdict returns Outcome, but distinguishes comparisons that are inconclusive because of common-cause failures.
 func (c *Comparison) verdict() Verdict {
 	if c.Turns != "" {
 		return turned
@@ -83,22 +84,23 @@ func (c *Comparison) verdict() Verdict {
 	return c.Says
 }
 
-// between returns the comparison of two topologies, in whichever order it has them.
+// findComparison returns the comparison of two topologies for SLO p, regardless of which one is listed first.
 func between(all []Comparison, p Promise, sides [2]int) *Comparison {
 	return &all[slices.IndexFunc(all, func(c Comparison) bool {
 		return c.Promise == p && (c.sides == sides || c.sides == [2]int{sides[1], sides[0]})
 	})]
 }
 
-// statement is a verdict, and the promises for which it holds.
+// comparisonSummary is a comparison outcome together with all the SLOs for which it holds.
 type statement struct {
 	says      Verdict
-	a, b      string // b = "": it holds for each pair of those in a
+	a, b      string // topology names; if b is empty, a lists several topologies and the outcome holds for every pair
 	promises  []Promise
-	low, high float64 // of all ratios
+	low, high float64 // the range that covers all the downtime ratios
 }
 
-// statements joins comparisons that say the same. What holds for all pairs is said once.
+// summarizeComparisons merges comparisons that have the same outcome. An outcome that holds for every pair of
+// topologies is stated only once.
 func statements(compared []Comparison, results []*Result) []statement {
 	var all []statement
 	var names []string
@@ -152,7 +154,7 @@ func (s *statement) String() string {
 		what, s.a, span(s.low, s.high), s.b)
 }
 
-// span writes a range with two digits.
+// formatRange formats a range of numbers with two significant digits, such as "1.2 to 3.4".
 func span(low, high float64) string {
 	if Digits(low) == Digits(high) {
 		return Digits(low)
@@ -160,10 +162,10 @@ func span(low, high float64) string {
 	return Digits(low) + " to " + Digits(high)
 }
 
-// Range writes the minutes a year, as far as chance decides.
+// Range formats the confidence interval of the annual downtime, in minutes.
 func (m *Minutes) Range() string { return span(m.Low, m.High) }
 
-// compared says which topologies lose fewer minutes, and whether that depends on the rates.
+// rankingConclusions states which topologies have less downtime, and whether that depends on the failure rates.
 func compared(studies []*Study, r *Review, rates *availability.Rates) []Sentence {
 	results := r.Topologies
 	var all []Sentence
@@ -179,7 +181,7 @@ func compared(studies []*Study, r *Review, rates *availability.Rates) []Sentence
 	return append(all, Sentence{strings.Join(others, " "), []string{}})
 }
 
-// withRates returns the minutes of each topology with other rates.
+// resultsWithRates recomputes the annual downtime of each topology with different failure rates.
 func withRates(studies []*Study, rates *availability.Rates) (all []*Result) {
 	for _, s := range studies {
 		all = append(all, &Result{Name: s.Name, Promises: s.minutes(rates)})
@@ -187,7 +189,8 @@ func withRates(studies []*Study, rates *availability.Rates) (all []*Result) {
 	return all
 }
 
-// changed says which verdicts are others with other rates. That topologies cannot be told apart says nothing.
+// describeChangedVerdicts describes the verdicts that change under different failure rates. Verdicts that merely become
+// inconclusive are ignored.
 func changed(studies []*Study, results []*Result, rates *availability.Rates, with string) []string {
 	usual := compare(results)
 	differing := slices.DeleteFunc(compare(withRates(studies, rates)), func(c Comparison) bool {
@@ -201,7 +204,7 @@ func changed(studies []*Study, results []*Result, rates *availability.Rates, wit
 	return said
 }
 
-// commonly says what common causes and mistakes cost.
+// commonCauseConclusions states how much downtime common-cause failures and operator mistakes add.
 func commonly(studies []*Study, results []*Result, rates *availability.Rates) []Sentence {
 	var all []Sentence
 	var shares []string

@@ -11,16 +11,17 @@ import (
 	"ksim/internal/scenario/availability"
 )
 
-// Sentence is a conclusion, and the commands that show it.
+// Conclusion is a statement in a review, together with the commands that reproduce it.
 type Sentence struct {
 	Text string   `json:"text"`
 	Runs []string `json:"runs"`
 }
 
-// Total returns all minutes a year that are lost in the states that were considered.
+// Total returns the total minutes of downtime per year over all failure states that were evaluated.
 func (m *Minutes) Total() float64 { return m.Settled + m.Failover + m.Planned }
 
-// set returns what was found out about these failures, in this order or in one that loses the same; nil: nothing.
+// findSet returns the result for the given failures in this order, or in another order with the same impact. It returns
+// nil if there is none.
 func (r *Result) set(failed ...string) *Set {
 	exact := func(s Set) bool { return slices.Equal(s.Failed, failed) }
 	alike := func(s Set) bool {
@@ -37,12 +38,12 @@ func (r *Result) set(failed ...string) *Set {
 	return &r.Sets[i]
 }
 
-// tested returns the promises that were tested, in the order of reports.
+// testedSLOs returns the SLOs that were measured, in report order.
 func (r *Result) tested() []Promise {
 	return slices.DeleteFunc(Promises(), func(p Promise) bool { return r.Promises[p] == nil })
 }
 
-// conclude returns what the results mean, in sentences.
+// conclude derives the review's conclusions from the results.
 func conclude(studies []*Study, r *Review, rates *availability.Rates) []Sentence {
 	all, results := []Sentence{}, r.Topologies
 	if len(results) > 1 {
@@ -55,7 +56,8 @@ func conclude(studies []*Study, r *Review, rates *availability.Rates) []Sentence
 	return all
 }
 
-// together joins sentences that hold for several topologies. Each has %s in the place of their names.
+// mergeConclusions calls find for each topology and merges identical conclusions. The %s in each text is replaced with
+// the names of the topologies to which it applies.
 func together(results []*Result, find func(*Result) []Sentence) []Sentence {
 	var all []Sentence
 	names := map[string][]string{}
@@ -73,11 +75,11 @@ func together(results []*Result, find func(*Result) []Sentence) []Sentence {
 	return all
 }
 
-// causes names the single part that costs the most minutes, for all topologies in which it is the same one. It compares
-// it with the combinations of failures that stop the same promise.
+// mainCauseConclusions names the single unit that causes the most downtime, grouping topologies that have the same one.
+// It also compares that downtime with the downtime from combinations of failures that violate the same SLO.
 func causes(results []*Result) []Sentence {
 	var all []Sentence
-	shares, more := map[string][]string{}, map[string]string{} // by the beginning of the sentence
+	shares, more := map[string][]string{}, map[string]string{} // both maps are keyed by the start of the sentence
 	for _, r := range results {
 		done := map[string]bool{}
 		for _, p := range r.tested() {
@@ -106,8 +108,8 @@ func causes(results []*Result) []Sentence {
 	return all
 }
 
-// cause returns the single part whose failure costs most of the minutes without a promise, and the run that shows it;
-// nil: there is none.
+// mainCause returns the single unit whose failure dominates the downtime of SLO p, and the command that reproduces it.
+// It returns nil if no unit dominates.
 func (r *Result) cause(p Promise) (*Share, string) {
 	sum := r.Promises[p]
 	i := slices.IndexFunc(sum.Shares, func(s Share) bool { return !s.common })
@@ -121,7 +123,8 @@ func (r *Result) cause(p Promise) (*Share, string) {
 	return top, set.Run
 }
 
-// combined returns the minutes of all sets that stop a promise although no part of them alone does, and the run of one.
+// multiFailureDowntime returns the annual downtime, in minutes, from sets of failures that violate SLO p only in
+// combination, and the command that reproduces one such set.
 func (r *Result) combined(p Promise) (minutes float64, run string) {
 	stops := func(s *Set) bool { return s != nil && s.Promises[p].Settled >= availability.Lasting }
 	for _, share := range r.Promises[p].Shares {
@@ -135,11 +138,11 @@ func (r *Result) combined(p Promise) (minutes float64, run string) {
 	return minutes, run
 }
 
-// orders finds the two failures whose order decides most.
+// failureOrderConclusions reports the pair of failures whose order makes the biggest difference.
 func orders(r *Result) []Sentence {
 	var best, other *Set
 	var promise Promise
-	most := 0.1 // of the requests; less may be chance
+	most := 0.1 // fraction of requests; a smaller difference may be noise
 	for i := range r.Sets {
 		s := &r.Sets[i]
 		if !s.Order || len(s.Failed) != 2 || s.Run == "" {
@@ -171,7 +174,7 @@ func percent(share float64) string {
 	return Digits(100*share) + " %"
 }
 
-// byHand finds single parts whose replacement alone does not repair the cluster.
+// manualRecoveryConclusions reports single units whose replacement is not enough to restore the cluster.
 func byHand(r *Result) []Sentence {
 	var all []Sentence
 	for i := range r.Sets {
@@ -195,7 +198,7 @@ func byHand(r *Result) []Sentence {
 	return all
 }
 
-// hung finds processes that do more harm when they hang than the loss of their machine.
+// hungProcessConclusions reports processes that do more harm when they hang than when their machine is lost.
 func hung(r *Result) []Sentence {
 	var all []Sentence
 	for i := range r.Sets {
@@ -209,14 +212,14 @@ func hung(r *Result) []Sentence {
 			if s.Promises[p].Settled >= availability.Lasting && dead.Promises[p].Settled < availability.Lasting {
 				all = append(all, Sentence{fmt.Sprintf("In %%s, %s is worse than the loss of that machine: %s until the process "+
 					"responds again.", Spoken(s.Failed[0]), p.fail(s.Promises[p].Settled)), []string{s.Run, dead.Run}})
-				break // one promise is enough
+				break // report each process for one SLO only
 			}
 		}
 	}
 	return all
 }
 
-// missed lists the limits of its policy that a topology exceeds.
+// policyViolations lists the limits of the availability policy that the topology exceeds.
 func (s *Study) missed(policy *availability.Policy, r *Result, rates *availability.Rates) []Sentence {
 	var all []Sentence
 	limits := map[Promise]*availability.Limit{Write: policy.Write, Read: policy.Read, Repair: policy.Repair,
@@ -245,7 +248,8 @@ func (s *Study) missed(policy *availability.Policy, r *Result, rates *availabili
 	return all
 }
 
-// slow finds the single part whose failure stops a promise for longest, if that is longer than allowed.
+// recoveryViolations reports the single unit whose failure violates SLO p for the longest time, if that exceeds the
+// allowed recovery time.
 func (s *Study) slow(p Promise, allowed time.Duration, r *Result, rates *availability.Rates) []Sentence {
 	worst := -1
 	longest := allowed
@@ -256,7 +260,7 @@ func (s *Study) slow(p Promise, allowed time.Duration, r *Result, rates *availab
 		text := "for " + brief(gone.Round(time.Second))
 		switch {
 		case loss.Settled < availability.Lasting:
-		case repair == 0: // nobody knows how long it takes
+		case repair == 0: // the repair time is unknown
 			gone, text = math.MaxInt64, "until repair"
 		default:
 			gone, text = repair, "until repair, "+brief(repair)+","

@@ -9,19 +9,19 @@ import (
 	"ksim/internal/scenario/availability"
 )
 
-// Cause is one line of the sum that gives the minutes a year, so that a reader can repeat it by hand.
+// Cause is one term of the annual downtime sum, with enough detail for a reader to recompute it by hand.
 type Cause struct {
 	What    string  `json:"what"`
-	PerYear float64 `json:"perYear"` // 0: it is several failures
-	Each    string  `json:"each"`    // what is lost each time
+	PerYear float64 `json:"perYear"` // occurrences per year; 0 if this entry aggregates several failures
+	Each    string  `json:"each"`    // the downtime per occurrence, formatted for display
 	Minutes float64 `json:"minutes"`
-	Run     string  `json:"run"`   // "": there is no single one
-	Seeds   int     `json:"seeds"` // Each is the mean of that run with the seeds from 1 to this
+	Run     string  `json:"run"`   // the command that reproduces the failure; empty for an aggregate entry
+	Seeds   int     `json:"seeds"` // the number of seeds, starting at 1, over which Each is averaged
 }
 
-// causes returns the largest causes of lost minutes, and the sum of all others.
+// causes returns the largest causes of downtime, followed by one entry that sums up all the others.
 func (s *Study) causes(p Promise, sum *Summary, rates *availability.Rates) []Cause {
-	const most, least = 5, 0.02 // chosen: so many lines, each with that share of the minutes
+	const most, least = 5, 0.02 // Heuristics: list at most 5 causes, each with at least 2% of the downtime.
 	var all []Cause
 	for i := range len(s.Parts) + len(s.works) {
 		part, loss := s.parts(sequence{i})[0], s.loss(sequence{i}, p)
@@ -51,7 +51,7 @@ func (s *Study) causes(p Promise, sum *Summary, rates *availability.Rates) []Cau
 	return all
 }
 
-// Length writes a number of seconds for people: 2.5 s, 1 min 10 s, 4 h 1 min.
+// FormatSeconds formats a duration given in seconds for display, such as "2.5 s", "1 min 10 s" or "4 h 1 min".
 func Length(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch {
@@ -63,7 +63,8 @@ func Length(seconds float64) string {
 	return brief(d.Round(time.Minute))
 }
 
-// mostCommon is the largest share of common causes that manuals of IEC 61508-6 expect.
+// maxCommonCauseShare is the largest fraction of common-cause failures (the beta factor) that guides to IEC 61508-6
+// expect.
 const mostCommon = 0.1
 
 func withCommon(rates availability.Rates, share availability.Share) *availability.Rates {
@@ -71,8 +72,9 @@ func withCommon(rates availability.Rates, share availability.Share) *availabilit
 	return &rates
 }
 
-// turn declares those comparisons open that common causes decide. Nobody knows how frequent they are, so a topology
-// loses fewer minutes only if it also does without them, and is not the worse one with many.
+// checkCommonCauseSensitivity marks comparisons as inconclusive if their outcome depends on common-cause failures.
+// Since the frequency of such failures is unknown, a topology wins only if it also wins without them and does not lose
+// when they are frequent.
 func turn(all []Comparison, studies []*Study, rates *availability.Rates) {
 	most := max(rates.Common, mostCommon)
 	none, many := withRates(studies, withCommon(*rates, 0)), withRates(studies, withCommon(*rates, most))
@@ -95,21 +97,23 @@ func turn(all []Comparison, studies []*Study, rates *availability.Rates) {
 	}
 }
 
-// Variation has the minutes a year under another assumption.
+// Variation is one row of the sensitivity analysis: the annual downtime under a changed assumption.
 type Variation struct {
 	With    string                `json:"with"`
-	Minutes map[Promise][]float64 `json:"minutes"` // in the order of the topologies
-	// Behind says of each topology whether its range is above that of another one, and its mean by a tenth.
+	Minutes map[Promise][]float64 `json:"minutes"` // minutes of downtime per year, in topology order
+	// Behind reports, for each topology, whether its confidence interval lies above that of another topology and its mean
+	// is over 10% higher.
 	Behind map[Promise][]bool `json:"behind"`
 }
 
-// Halved and Doubled are the places in Review.Sensitivity of half and twice as many failures.
+// Indexes in Review.Sensitivity of the variations with halved and doubled failure rates.
 const (
 	Halved  = 1
 	Doubled = 2
 )
 
-// variations changes one assumption after the other. The first changes none.
+// sensitivityAnalysis recomputes the downtime while changing one assumption at a time. The first variation is the
+// unchanged baseline.
 func variations(studies []*Study, usual *availability.Rates) []Variation {
 	var all []Variation
 	add := func(with string, rates availability.Rates) {
@@ -142,7 +146,7 @@ func variations(studies []*Study, usual *availability.Rates) []Variation {
 	other.Upgrade.PerYear, other.Reboot.PerYear = 0, 0
 	add("no reboots and upgrades", other)
 	other = *usual
-	if other.Link.From == "" { // chosen, both: the examples in rates.yaml
+	if other.Link.From == "" { // The link and process rates below are not measured; they are the examples from rates.yaml.
 		other.Link = availability.Rate{PerYear: 2, Repair: 10 * time.Minute}
 		add("each link between zones breaks twice a year, for 10 min", other)
 	}

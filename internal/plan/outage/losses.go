@@ -7,21 +7,22 @@ import (
 	"ksim/internal/scenario/availability"
 )
 
-// losses are what the runs have shown of one promise, for the sum over a year.
+// sloImpact exposes a study's measured losses for one SLO to the annual downtime calculation in package availability.
 type losses struct {
 	*Study
 	promise Promise
 }
 
-// together returns the parts that decide what is lost when all of these are down. A disk and a process count as their
-// machine, since neither is tried together with others. A machine in a zone that is down changes nothing.
+// effectiveUnits returns the units that determine the impact when all units in down have failed. A disk or process
+// counts as its machine, because neither is simulated in combination with other failures. A machine inside a failed
+// zone is dropped.
 func (l losses) together(down availability.Set) sequence {
 	var parts sequence
 	for _, i := range down.Parts() {
 		switch part := &l.Parts[i]; {
 		case part.Kind == Link:
 			continue
-		case len(part.Machines) == 1: // also a zone with one machine
+		case len(part.Machines) == 1: // this includes a zone with a single machine
 			i = slices.IndexFunc(l.Parts, func(p Part) bool { return p.Name == part.Machines[0] })
 		}
 		if !slices.Contains(parts, i) {
@@ -34,7 +35,8 @@ func (l losses) together(down availability.Set) sequence {
 	return slices.DeleteFunc(slices.Clone(parts), inOther)
 }
 
-// Settled returns the mean over all orders in which the parts may have failed.
+// Settled returns the steady-state fraction of failed requests while the units in down have failed, averaged over all
+// failure orders.
 func (l losses) Settled(down availability.Set) float64 {
 	parts := sequence(down.Parts())
 	if len(parts) == 1 {
@@ -42,14 +44,15 @@ func (l losses) Settled(down availability.Set) float64 {
 	}
 	worst := l.mean(l.together(down), nil, l.promise).Settled
 	for _, i := range parts {
-		if kind := l.Parts[i].Kind; kind == Link || kind == Process { // it may be worse than the loss of its machine
+		if kind := l.Parts[i].Kind; kind == Link || kind == Process { // a broken link or hung process may be worse than losing the machine
 			worst = max(worst, l.mean(sequence{i}, nil, l.promise).Settled)
 		}
 	}
 	return worst
 }
 
-// Change returns the mean over all orders in which the parts that are down may have failed.
+// Transient returns the seconds of downtime when one more unit fails and when it recovers, averaged over all orders in
+// which the units in down may have failed.
 func (l losses) Change(down availability.Set, part int) (failover, back float64) {
 	before, last := l.together(down), sequence{part}
 	switch {
@@ -71,9 +74,9 @@ func (l losses) Change(down availability.Set, part int) (failover, back float64)
 	return loss.Failover, loss.Return
 }
 
-// mean returns the mean loss over all orders in which the first parts can fail, before the last ones.
+// meanLoss returns the loss when the units in last fail after those in first, averaged over all orderings of first.
 func (s *Study) mean(first, last sequence, p Promise) Loss {
-	key := strings.Join([]string{first.key(), last.key(), string(p)}, "\xff") // which no rune has
+	key := strings.Join([]string{first.key(), last.key(), string(p)}, "\xff") // 0xff is a safe separator: it never occurs in UTF-8
 	mean, known := s.means[key]
 	if known || len(first)+len(last) == 0 {
 		return mean

@@ -19,51 +19,53 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Observation is what one run of the scenario has shown. As JSON it travels between shards.
+// Observation holds the measurements from one simulation run. Shards exchange it as JSON.
 type Observation struct {
-	// Down has what was lost after each failure, and Back what was lost after each return. The part that failed last
-	// comes back first.
+	// AfterFailure holds the losses after each failure, and AfterRecovery the losses after each recovery. Units recover
+	// in the reverse order of their failure.
 	Down []map[Promise]Phase `json:"down"`
 	Back []map[Promise]Phase `json:"back"`
-	// Roles say what each machine did before the first failure, and when the cluster had settled after it.
+	// Roles holds each machine's role before the first failure (index 0) and after the cluster has settled from that
+	// failure (index 1).
 	Roles [2]map[string]Role `json:"roles"`
-	// Took is how long planned work or a restore took, in seconds. Down has one entry then, with all that was lost.
+	// DurationSeconds is how long planned maintenance or a restore took. For such runs, AfterFailure has a single entry
+	// with the total loss.
 	Took float64 `json:"took,omitempty"`
-	// Events is how many the simulation had, as a measure of its cost.
+	// Events is the number of simulation events in the run, used as a measure of its cost.
 	Events uint64 `json:"events"`
-	// WritesLost is how many writes are lost for good although etcd had confirmed them.
+	// WritesLost is the number of writes that etcd acknowledged but permanently lost.
 	WritesLost int64 `json:"writesLost"`
-	// Alarms is how often a healthy worker was marked NotReady. Noticed is after how many seconds the first worker that
-	// had failed was; 0: none was.
+	// FalseAlarms counts how often a healthy worker was marked NotReady. DetectionSeconds is the time until the first
+	// failed worker was marked NotReady, or 0 if none was.
 	Alarms  int     `json:"alarms,omitempty"`
 	Noticed float64 `json:"noticed,omitempty"`
-	// Times are those of the requests in a run that measures them.
+	// Latencies holds request latency percentiles. Only latency runs set it.
 	Times map[Promise]Percentiles `json:"times,omitempty"`
 }
 
-// Phase is what was lost of a promise between two failures or returns.
+// PhaseLoss is the impact on one SLO during the interval between two consecutive failures or recoveries.
 type Phase struct {
-	Settled float64 `json:"settled"` // share of the requests that failed at its end
-	Lost    float64 `json:"lost"`    // seconds of requests that failed in addition
+	Settled float64 `json:"settled"` // fraction of requests that were still failing at the end of the interval
+	Lost    float64 `json:"lost"`    // seconds of transient downtime, in addition to the steady-state failures
 }
 
-// Role is what a machine does.
+// MachineRole describes what a machine is doing at one point in a run.
 type Role struct {
 	Up    bool     `json:"up"`
-	Pods  int      `json:"pods"`  // of the application
-	Leads []string `json:"leads"` // etcd, kube-controller-manager, kube-scheduler
-	// Address is set for the machine that has the shared address.
+	Pods  int      `json:"pods"`  // number of application pods on the machine
+	Leads []string `json:"leads"` // components whose leader runs on the machine: etcd, kube-controller-manager, kube-scheduler
+	// HoldsVIP is true for the machine that currently holds the virtual IP.
 	Address bool `json:"address,omitempty"`
 }
 
-// scenario returns the name of the built-in scenario that shows the run.
+// scenarioName returns the name of the built-in scenario that implements the run.
 func (p Play) scenario() string {
 	own := map[Kind]string{Upgrade: "planned-work", Reboot: "planned-work", Timing: "response-times",
 		Restore: "recovery-time"}
 	return cmp.Or(own[p.parts(p.sequence)[0].Kind], "lose")
 }
 
-// params returns the parameters of the scenario, apart from the topology.
+// params returns the run's scenario parameters, except for the topology.
 func (p Play) params() []scenario.Param {
 	parts := p.parts(p.sequence)
 	if parts[0].set != nil {
@@ -75,16 +77,16 @@ func (p Play) params() []scenario.Param {
 	}
 	all := []scenario.Param{{Name: "fail", Value: strings.Join(targets, " ")}, {Name: "fault", Value: parts[0].fault},
 		{Name: "repair", Value: parts[0].repair}}
-	return slices.DeleteFunc(all, func(p scenario.Param) bool { return p.Value == "" }) // the scenario's default
+	return slices.DeleteFunc(all, func(p scenario.Param) bool { return p.Value == "" }) // empty values fall back to the scenario's defaults
 }
 
-// Command returns the command that shows the run.
+// Command returns the ksim command line that reproduces the run.
 func (p Play) Command() string {
 	command := "ksim run " + p.scenario()
 	for _, param := range slices.Concat([]scenario.Param{{Name: "topology", Value: cmp.Or(p.Of, p.Name)}}, p.Set,
 		p.params()) {
 		value, err := syntax.Quote(param.Value, syntax.LangBash)
-		if err != nil { // a name that no shell can take
+		if err != nil { // the value cannot be quoted for a shell
 			value = param.Value
 		}
 		command += " --set " + param.Name + "=" + value
@@ -95,7 +97,7 @@ func (p Play) Command() string {
 	return command
 }
 
-// Observe plays the run.
+// Observe executes the run and returns its measurements. progress is passed on as runner.Options.Progress.
 func (p Play) Observe(progress func(time.Duration) bool) (*Observation, error) {
 	s, err := parse(p.scenario(), p.Topology, p.params())
 	if err != nil {
@@ -117,7 +119,7 @@ func (p Play) Observe(progress func(time.Duration) bool) (*Observation, error) {
 	return observe(s, options, failing)
 }
 
-// parse returns a built-in scenario with a topology and other parameters.
+// parseBuiltin parses the named built-in scenario with the given topology and additional parameters.
 func parse(name string, t *scenario.Topology, params []scenario.Param) (*scenario.Scenario, error) {
 	from, err := scenario.Builtin(name)
 	if err != nil {
@@ -126,7 +128,8 @@ func parse(name string, t *scenario.Topology, params []scenario.Param) (*scenari
 	return scenario.Parse(from, slices.Concat([]scenario.Param{{Name: "topology", Value: t.Value}}, t.Set, params)...)
 }
 
-// Vary returns a topology with other values in fields of its cluster, and what ksim ignores of that cluster.
+// WithOverrides returns a copy of topology t with the given cluster fields or flags overridden, and warnings about
+// settings that ksim ignores.
 func Vary(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []source.Problem, error) {
 	usual, err := parse("lose", t, nil)
 	if err != nil {
@@ -147,13 +150,13 @@ func Vary(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []sou
 	}
 	variant := *t
 	variant.Of, variant.Spec = t.Name, s.Spec
-	if !reflect.DeepEqual(s.Spec, usual.Spec) { // else it needs no own runs
+	if !reflect.DeepEqual(s.Spec, usual.Spec) { // if the overrides change nothing, the base topology's runs can be reused
 		variant.Set = set
 	}
 	return &variant, s.Warnings, nil
 }
 
-// observeWork plays the scenario of planned work, which has one step.
+// observeMaintenance runs the planned maintenance scenario, which has a single step.
 func observeWork(s *scenario.Scenario, options runner.Options) (*Observation, error) {
 	run, err := newWatch(s, options, nil)
 	if err != nil {
@@ -165,14 +168,14 @@ func observeWork(s *scenario.Scenario, options runner.Options) (*Observation, er
 		return nil, err
 	}
 	lost, step := map[Promise]Phase{}, &result.Steps[0]
-	for promise, count := range run.counters(result) { // any order: each by itself
+	for promise, count := range run.counters(result) { // any order: each SLO is measured independently
 		lost[promise] = Phase{Lost: count(window{0, step.Ended}).Seconds()}
 	}
 	return &Observation{Down: []map[Promise]Phase{lost}, Back: []map[Promise]Phase{{}},
 		Took: (step.Ended - step.T).Seconds(), Events: run.Kernel.Steps(), Alarms: run.alarms}, nil
 }
 
-// failed returns what a step of the scenario has printed that failed.
+// firstStepError returns an error with the stderr of the first scenario step that failed, or nil if all succeeded.
 func failed(result *runner.Result) error {
 	for _, step := range result.Steps {
 		if step.Exit != 0 {
@@ -182,8 +185,8 @@ func failed(result *runner.Result) error {
 	return nil
 }
 
-// observe plays the scenario, which has two steps. In the first, the parts in its parameter fail one after the other;
-// in the second they come back. Each step gives all of them the same time.
+// observe runs the two-step "lose" scenario. In the first step, the units in the "fail" parameter fail one after
+// another; in the second, they recover. Each step allots the same time to every unit.
 func observe(s *scenario.Scenario, options runner.Options, failing []string) (*Observation, error) {
 	value := func(name string) string {
 		i := slices.IndexFunc(s.Params, func(p scenario.Param) bool { return p.Name == name })
@@ -206,7 +209,7 @@ func observe(s *scenario.Scenario, options runner.Options, failing []string) (*O
 		o.Roles[i] = rolesIn(run.Cluster.World())
 	}
 	parts := len(strings.Fields(value("fail")))
-	if parts > 1 { // half of their runs need not go on
+	if parts > 1 { // about half of the multi-failure runs can stop before the recovery step
 		if err := run.reach(*s.Steps[0].At + time.Duration(parts)*settle + time.Second); err != nil {
 			return nil, err
 		}
@@ -228,10 +231,10 @@ func observe(s *scenario.Scenario, options runner.Options, failing []string) (*O
 	return o, nil
 }
 
-// harmless reports whether every promise is kept while parts are down. Then nothing stops when they come back but for
-// seconds, and several parts are so rarely down together that these do not count.
+// meetsAllSLOs reports whether all SLOs are met while the units are down. In that case their recovery costs at most a
+// few seconds, which is negligible because multiple failures rarely coincide.
 func harmless(down map[Promise]Phase) bool {
-	for _, phase := range down { // any order: all are looked at
+	for _, phase := range down { // any order: the result does not depend on which SLO is checked first
 		if phase.Settled >= availability.Lasting {
 			return false
 		}
@@ -239,14 +242,14 @@ func harmless(down map[Promise]Phase) bool {
 	return true
 }
 
-// phases returns what was lost during a step, in so many parts of it that are equally long.
+// phaseLosses splits a step into the given number of equal intervals and returns the losses in each.
 func (w *watch) phases(result *runner.Result, step, parts int) []map[Promise]Phase {
 	began := result.Steps[step].T
 	each := (result.Steps[step].Ended - began) / time.Duration(parts)
 	var all []map[Promise]Phase
 	for i := range time.Duration(parts) {
 		lost := map[Promise]Phase{}
-		for promise, count := range w.counters(result) { // any order: each by itself
+		for promise, count := range w.counters(result) { // any order: each SLO is measured independently
 			lost[promise] = window{began + i*each, began + (i+1)*each}.phase(count)
 		}
 		all = append(all, lost)
@@ -254,7 +257,7 @@ func (w *watch) phases(result *runner.Result, step, parts int) []map[Promise]Pha
 	return all
 }
 
-// promiseOf returns the promise that a probe tests.
+// sloOf returns the SLO that a probe measures.
 func promiseOf(t *runner.TrafficResult) Promise {
 	if t.Service != "" {
 		return App
@@ -262,13 +265,13 @@ func promiseOf(t *runner.TrafficResult) Promise {
 	return Promise(t.API)
 }
 
-// window is a time in a run.
+// window is a time interval within a run, measured from the start of the scenario.
 type window struct{ from, to time.Duration }
 
-// counter returns for how long a promise was broken during a window.
+// downtimeFunc returns how long an SLO was violated during a window.
 type counter func(window) time.Duration
 
-// counters returns a counter for each promise that the run tests.
+// downtimeFuncs returns a downtimeFunc for each SLO that the run measures.
 func (w *watch) counters(result *runner.Result) map[Promise]counter {
 	all := map[Promise]counter{Heartbeat: w.overdueIn}
 	for i := range result.Traffic {
@@ -278,9 +281,9 @@ func (w *watch) counters(result *runner.Result) map[Promise]counter {
 	return all
 }
 
-// The end of a phase shows what fails once the cluster has settled. chosen: long enough for a probe that sends a
-// request every ten seconds. The last requests are left out, since they may still wait for an answer when the phase
-// ends.
+// The steady-state failure rate is measured from 70s to 10s before the end of a phase. A heuristic: that is long enough
+// for a probe that sends one request every ten seconds, and it excludes requests that may still be in flight when the
+// phase ends.
 const (
 	lookBack = 70 * time.Second
 	lookAway = 10 * time.Second
@@ -289,13 +292,14 @@ const (
 func (w window) phase(lost counter) Phase {
 	tail := window{max(w.from, w.to-lookBack), w.to - lookAway}
 	settled := min(lost(tail).Seconds()/(tail.to-tail.from).Seconds(), 1)
-	if settled > 0.98 { // requests are counted by the second, so one may fall outside the window
+	if settled > 0.98 { // requests are bucketed by second, so one may fall outside the window
 		settled = 1
 	}
 	return Phase{settled, max(lost(w).Seconds()-settled*(w.to-w.from).Seconds(), 0)}
 }
 
-// lost returns for how long requests failed. Each stands for the time until the next one.
+// downtime returns how long the probe's requests failed during the window. Each failed request counts as one probe
+// interval.
 func (w window) lost(t *runner.TrafficResult) time.Duration {
 	failed := 0
 	for i := range t.Spells {
@@ -308,7 +312,7 @@ func (w window) lost(t *runner.TrafficResult) time.Duration {
 	return time.Duration(failed) * t.Every
 }
 
-// rolesIn returns what each machine does now.
+// machineRoles returns the current role of each machine, keyed by machine name.
 func rolesIn(world truth.World) map[string]Role {
 	roles := map[string]Role{}
 	for _, m := range world.Machines() {

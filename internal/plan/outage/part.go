@@ -12,51 +12,52 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Kind is a kind of part.
+// UnitKind classifies a FailureUnit.
 type Kind string
 
-// The kinds. Machines and zones also fail together with others; the rest fails alone.
+// The kinds of units. Machines and zones are also simulated in combination with each other; all other kinds only alone.
 const (
-	Machine Kind = "machine" // loses power
-	Zone    Kind = "zone"    // all its machines lose power at once
-	Disk    Kind = "disk"    // its machine goes down, and comes back with an empty disk
+	Machine Kind = "machine" // a machine loses power
+	Zone    Kind = "zone"    // all machines in a zone lose power at once
+	Disk    Kind = "disk"    // a machine goes down and comes back with an empty disk
 	Link    Kind = "link"    // two zones cannot reach each other
-	Process Kind = "process" // hangs
-	Common  Kind = "common"  // all machines that do the same work lose power, by a common cause
-	Upgrade Kind = "upgrade" // no failure: Kubernetes is upgraded, one machine after the other
-	Reboot  Kind = "reboot"  // no failure: all machines reboot, one after the other
-	Timing  Kind = "timing"  // no failure that counts: the times of requests are measured
-	Restore Kind = "restore" // no failure that counts: etcd is restored from a backup
+	Process Kind = "process" // a process hangs
+	Common  Kind = "common"  // all machines with the same role lose power from a common cause
+	Upgrade Kind = "upgrade" // planned maintenance: Kubernetes is upgraded one machine at a time
+	Reboot  Kind = "reboot"  // planned maintenance: all machines are rebooted one at a time
+	Timing  Kind = "timing"  // a run that measures request latency; not counted as downtime
+	Restore Kind = "restore" // a run that restores etcd from a backup; not counted as downtime
 )
 
-// Part is a part of a topology that fails as a whole, and is repaired.
+// FailureUnit is a piece of a topology that fails and is repaired as a whole, such as a machine, a zone or a disk.
 type Part struct {
-	Name     string // cp-1, zone/a, disk/cp-1, link/a-b, etcd@cp-1
+	Name     string // for example cp-1, zone/a, disk/cp-1, link/a-b or etcd@cp-1
 	Kind     Kind
-	Machines []string // those that it takes down; for a process, the one where it runs
+	Machines []string // the machines that the failure takes down; for a process, the machine that runs it
 
-	target        string           // of the fault
-	fault, repair string           // in the scenario; "": its defaults, a power cut and its end
-	set           []scenario.Param // of what has a scenario of its own
+	target        string           // the target argument of the fault command
+	fault, repair string           // commands that inject and repair the fault; empty selects the scenario's default, a power cut
+	set           []scenario.Param // scenario parameters, for kinds that have a dedicated scenario
 }
 
-// Rate returns how often the part fails, or planned work is done.
+// Rate returns how often the unit fails or, for planned maintenance, how often it is performed.
 func (p *Part) Rate(r *availability.Rates) *availability.Rate {
 	return map[Kind]*availability.Rate{Machine: &r.Machine, Zone: &r.Zone, Disk: &r.Disk, Link: &r.Link,
 		Process: &r.Process, Common: {PerYear: r.Machine.PerYear * availability.Number(r.Common), Repair: r.Machine.Repair},
 		Upgrade: {PerYear: r.Upgrade.PerYear}, Reboot: {PerYear: r.Reboot.PerYear}}[p.Kind]
 }
 
-// combines reports whether the part is also tried together with others.
+// isCombinable reports whether the unit is also simulated in combination with other failures.
 func (p *Part) combines() bool { return p.Kind == Machine || p.Kind == Zone }
 
-// within reports whether all machines of the part are among these.
+// within reports whether the unit has machines and all of them are in the given list.
 func (p *Part) within(machines []string) bool {
 	missing := func(m string) bool { return !slices.Contains(machines, m) }
 	return len(p.Machines) > 0 && !slices.ContainsFunc(p.Machines, missing)
 }
 
-// Parts returns the parts of a cluster that can fail: machines, zones, disks, links between zones, and processes.
+// FailureUnits returns the pieces of a cluster that can fail: machines, zones, disks, links between zones, processes,
+// and common-cause groups.
 func Parts(s *spec.Cluster) []Part {
 	var machines, zones, disks, links, processes []Part
 	var names []string
@@ -71,7 +72,7 @@ func Parts(s *spec.Cluster) []Part {
 		for _, process := range s.Serves(m) {
 			at := process + "@" + m.Name
 			processes = append(processes, Part{Name: at, Kind: Process, Machines: on, target: at,
-				fault: "fault pause $it --for 7m", repair: "true"}) // it goes on when the scenario would repair it
+				fault: "fault pause $it --for 7m", repair: "true"}) // no repair is needed: the pause ends when the scenario would repair the unit
 		}
 		switch i := slices.Index(names, m.Zone); {
 		case m.Zone == "":
@@ -83,7 +84,7 @@ func Parts(s *spec.Cluster) []Part {
 			zones[i].Machines = append(zones[i].Machines, m.Name)
 		}
 	}
-	if len(zones) < 2 { // then a power cut takes the whole cluster
+	if len(zones) < 2 { // with fewer than two zones, a power cut takes down the whole cluster
 		site := Part{Name: "the whole site", Kind: Zone}
 		for _, m := range machines {
 			site.Machines = append(site.Machines, m.Name)
@@ -100,7 +101,7 @@ func Parts(s *spec.Cluster) []Part {
 	return slices.Concat(machines, zones, disks, links, processes, commons(s))
 }
 
-// commons returns the groups of machines that do the same work.
+// commonCauseGroups returns one unit for each group of two or more machines that have the same role.
 func commons(s *spec.Cluster) []Part {
 	var all []Part
 	for _, group := range []struct {
@@ -125,8 +126,9 @@ func withRole(s *spec.Cluster, role spec.Role) []string {
 	return names
 }
 
-// works returns the planned work: nodes come first, the control plane before the workers. Where kubeadm has not
-// installed Kubernetes, nothing is known about upgrades but that programs start again, as in a reboot.
+// maintenanceUnits returns the planned maintenance: an upgrade and a round of reboots. Both start with the control
+// plane nodes, followed by the workers. For clusters not installed with kubeadm, the upgrade procedure is unknown and
+// is modeled as a reboot.
 func works(s *spec.Cluster, takes time.Duration) []Part {
 	nodes := append(withRole(s, spec.RoleControlPlane), withRole(s, spec.RoleWorker)...)
 	all := slices.Concat(nodes, withRole(s, spec.RoleEtcd), withRole(s, spec.RoleLoadBalancer))
@@ -140,11 +142,12 @@ func works(s *spec.Cluster, takes time.Duration) []Part {
 		{Name: "the reboots", Kind: Reboot, Machines: all, set: reboot}}
 }
 
-// next returns the release that follows: the next minor one, or a patch of the last one that is known.
+// nextRelease returns the next minor Kubernetes release, or the next patch release if the given one is the newest minor
+// release that ksim supports.
 func next(kubernetes string) string {
 	release, err := api.ParseRelease(kubernetes)
 	if err != nil {
-		panic(err) // cannot fail: it was checked
+		panic(err) // cannot fail: the version was validated during parsing
 	}
 	if release.Minor == api.NewestMinor {
 		return fmt.Sprintf("1.%d.%d", release.Minor, release.Patch+1)

@@ -1,11 +1,12 @@
-// Package outage measures what users lose when parts of a cluster fail.
+// Package outage measures the downtime that users see when parts of a cluster fail.
 //
-// A Part is a machine, a zone, a disk, a link between zones or a process. In each run of the scenario "lose", one or
-// several parts fail, one after the other; probes test what still works. A Study chooses the runs, and a Result sums up
-// what each Promise lost. Other runs measure how long requests take, and how long a restore takes. A Review compares
-// the results of several topologies.
+// A FailureUnit is a machine, a zone, a disk, a link between zones or a process. In each run of the built-in "lose"
+// scenario, one or more units fail in sequence while probes test what still works. A Study selects the runs for one
+// topology, and a Result summarizes the downtime of each SLO. Additional runs measure request latency and the duration
+// of an etcd restore. A Review compares the results of several topologies.
 //
-// It leaves out printing anything, and running things in parallel: the caller plays the runs that Study.Next returns.
+// The package neither prints anything nor runs simulations in parallel: the caller executes the runs that Study.Next
+// returns.
 //
 // Start reading at Study.
 package outage
@@ -15,104 +16,106 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Promise is something that users expect of a cluster.
+// SLO identifies a service that users expect from a cluster and whose availability is measured, such as API writes.
 type Promise string
 
-// The promises.
+// The SLOs that a study can measure.
 const (
-	Write    Promise = "write"    // the API takes writes
-	Read     Promise = "read"     // the API answers reads
+	Write    Promise = "write"    // the API server accepts writes
+	Read     Promise = "read"     // the API server serves reads
 	Repair   Promise = "repair"   // a deleted pod is replaced
-	Schedule Promise = "schedule" // a new pod gets a node
-	App      Promise = "app"      // a Service answers requests
-	// Heartbeat is kept while the workers reach the API. It is reported only where they reach it and people do not.
+	Schedule Promise = "schedule" // a new pod is scheduled to a node
+	App      Promise = "app"      // the application's Service responds to requests
+	// SLOHeartbeat is met while the workers can reach the API server. It is reported only if some failure cuts off
+	// external clients but not the workers.
 	Heartbeat Promise = "heartbeat"
 )
 
-// Promises are all promises, in the order of reports.
+// AllSLOs returns every SLO, in report order.
 func Promises() []Promise { return []Promise{Write, Read, Repair, Schedule, App, Heartbeat} }
 
-// Result is what a Study has found out about its topology.
+// Result holds the findings of a Study for its topology.
 type Result struct {
 	Name     string               `json:"name"`
 	Title    string               `json:"title"`
 	Machines int                  `json:"machines"`
-	Runs     int                  `json:"runs"` // on which it rests
+	Runs     int                  `json:"runs"` // the number of simulation runs on which the result is based
 	Promises map[Promise]*Summary `json:"promises"`
 	Slow     []Times              `json:"slow"`
-	Guidance []runner.Crossing    `json:"guidance"` // published limits that it exceeds
+	Guidance []runner.Crossing    `json:"guidance"` // published recommended limits that the topology exceeds
 	Alarms   Alarms               `json:"alarms"`
 	Restore  *Restored            `json:"restore"`
 	Sets     []Set                `json:"sets"`
 
-	infallible bool // its load balancer is a service that never fails in the runs
+	infallible bool // true if the topology uses DNS or a cloud load balancer, which never fails in the runs
 }
 
-// Summary sums up the losses of one promise.
+// Summary summarizes the downtime of one SLO.
 type Summary struct {
-	Minimal        [][]string `json:"minimal"` // the smallest sets that stop it until they are repaired
+	Minimal        [][]string `json:"minimal"` // the smallest sets of failed units that violate the SLO until they are repaired
 	MinutesPerYear Minutes    `json:"minutesPerYear"`
 	Worst          Worst      `json:"worst"`
-	// OutagesPerYear counts the outages that last until something is repaired; OutageMinutes is their mean length.
+	// OutagesPerYear is the expected number of outages that last until a repair. OutageMinutes is their mean length.
 	OutagesPerYear float64 `json:"outagesPerYear"`
 	OutageMinutes  float64 `json:"outageMinutes"`
-	// DuringWork is how many of them begin because something fails while planned work has a machine out of service.
+	// DuringWork is the number of outages per year that start because a unit fails while a machine is out of service for
+	// planned maintenance.
 	DuringWork float64 `json:"duringWork"`
-	Shares     []Share `json:"shares"` // the largest first; without planned work
-	Causes     []Cause `json:"causes"` // of all minutes, the largest first
+	Shares     []Share `json:"shares"` // downtime by set of failed units, largest first; excludes planned maintenance
+	Causes     []Cause `json:"causes"` // breakdown of the total downtime, largest cause first
 
-	estimate availability.Estimate // of all minutes
+	estimate availability.Estimate // statistical estimate of the total minutes of downtime per year
 }
 
-// Share is what the failure of one set of parts contributes to the minutes of a year.
+// Contribution is the annual downtime, in minutes, caused by one set of failed units.
 type Share struct {
 	Failed  []string `json:"failed"`
 	Minutes float64  `json:"minutes"`
 
-	common bool // due to a common cause
+	common bool // true if the set includes a common-cause failure
 }
 
-// Minutes are the minutes a year that users lose: the sum of Settled, Failover and Planned.
+// AnnualDowntime is the expected downtime in minutes per year. The total is the sum of Settled, Failover and Planned.
 type Minutes struct {
-	Settled    float64 `json:"settled"`  // for as long as something is down
-	Failover   float64 `json:"failover"` // until the cluster has settled, after a failure and after a return
-	Planned    float64 `json:"planned"`  // by upgrades and reboots
-	Common     float64 `json:"common"`   // of settled and failover: by common causes
-	Low        float64 `json:"low"`      // of all three, apart from chance in 95 of 100 cases
+	Settled    float64 `json:"settled"`  // steady-state downtime, which lasts until the failed units are repaired
+	Failover   float64 `json:"failover"` // transient downtime after a failure or recovery, until the cluster has settled
+	Planned    float64 `json:"planned"`  // downtime caused by upgrades and reboots
+	Common     float64 `json:"common"`   // the portion of Settled and Failover that is due to common-cause failures
+	Low        float64 `json:"low"`      // Low and High bound the 95% confidence interval of the total
 	High       float64 `json:"high"`
-	NotCovered float64 `json:"notCovered"` // at most, while more parts are down than were tested
+	NotCovered float64 `json:"notCovered"` // upper bound on the downtime from more simultaneous failures than were simulated
 }
 
-// Worst is the longest outage.
+// WorstOutage describes the longest outage of an SLO.
 type Worst struct {
 	Failed []string `json:"failed"`
-	Outage string   `json:"outage"` // its length, or "until repaired"
+	Outage string   `json:"outage"` // the length of the outage, or "until repaired"
 }
 
-// Set has what was lost when these parts failed, one after the other.
+// FailureSet holds the losses observed when a set of units failed one after another.
 type Set struct {
-	Failed   []string         `json:"failed"` // in their order
-	Order    bool             `json:"order"`  // another order loses something else, and has a Set of its own
+	Failed   []string         `json:"failed"` // names of the failed units, in order of failure
+	Order    bool             `json:"order"`  // true if another failure order has a different impact and is listed as a separate FailureSet
 	Promises map[Promise]Loss `json:"promises"`
-	Run      string           `json:"run"` // the command that shows it; "": it follows from smaller sets
-	// WritesLost is how many writes of that run are lost for good although etcd had confirmed them.
+	Run      string           `json:"run"` // the command that reproduces the failures; empty if the result was derived from smaller sets
+	// WritesLost is the number of writes in the run that etcd acknowledged but permanently lost.
 	WritesLost int64 `json:"writesLost"`
 }
 
-// Loss is what a promise lost when the last part of a set failed, and when it came back, while the others were down.
+// Loss is the impact on one SLO when the last unit of a set fails and later recovers, while the other units stay down.
 type Loss struct {
-	Settled  float64  `json:"settled"`  // share of the requests that fail once the cluster has settled
-	Failover float64  `json:"failover"` // seconds lost at the failure
-	Return   float64  `json:"return"`   // seconds lost at the return
+	Settled  float64  `json:"settled"`  // fraction of requests that fail once the cluster has settled
+	Failover float64  `json:"failover"` // seconds of transient downtime when the unit fails
+	Return   float64  `json:"return"`   // seconds of transient downtime when the unit recovers
 	Recovers Recovery `json:"recovers"`
 }
 
-// Recovery says what it takes until a promise is kept again.
+// Recovery describes what is required before a violated SLO is met again.
 type Recovery string
 
-// The recoveries.
+// The ways in which an SLO can recover.
 const (
 	ByItself    Recovery = "by itself"
-	AfterRepair Recovery = "after repair" // the parts that failed must come back
-	ByHand      Recovery = "by hand"      // and somebody must do more than that
+	AfterRepair Recovery = "after repair" // the failed units must be repaired
+	ByHand      Recovery = "by hand"      // an operator must intervene even after the units are repaired
 )

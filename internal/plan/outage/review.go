@@ -8,19 +8,19 @@ import (
 	"ksim/internal/scenario/availability"
 )
 
-// Review compares topologies.
+// Review compares the availability, latency and restore cost of one or more topologies.
 type Review struct {
 	Answer      Answer       `json:"answer"`
 	Topologies  []*Result    `json:"topologies"`
-	Compared    []Comparison `json:"compared"` // each pair, for each promise
+	Compared    []Comparison `json:"compared"` // one comparison per pair of topologies and SLO
 	Sensitivity []Variation  `json:"sensitivity"`
 	Conclusions []Sentence   `json:"conclusions"`
 	Assumptions []string     `json:"assumptions"`
-	Missed      []Sentence   `json:"missed"` // limits of policies that a topology exceeds
-	Limits      []string     `json:"limits"` // what the numbers do not say
+	Missed      []Sentence   `json:"missed"` // availability policy limits that a topology exceeds
+	Limits      []string     `json:"limits"` // caveats that explain what the numbers do not cover
 }
 
-// NewReview compares studies that are complete.
+// NewReview builds a Review from completed studies, using the given failure rates.
 func NewReview(studies []*Study, rates availability.Rates) *Review {
 	r := &Review{Missed: []Sentence{}}
 	beyond, runs := 0.0, 0
@@ -57,8 +57,8 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 	return r
 }
 
-// assumptions lists what the minutes depend on besides the runs. Up to most parts fail at the same time; beyond are the
-// minutes that more of them may cost.
+// assumptions lists the assumptions behind the downtime figures. most is the maximum number of simultaneous failures
+// simulated, and beyond is an upper bound on the minutes per year that larger sets of failures could add.
 func assumptions(r *availability.Rates, most int, beyond float64) []string {
 	var said, left []string
 	say := func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }
@@ -95,7 +95,7 @@ func assumptions(r *availability.Rates, most int, beyond float64) []string {
 	return said
 }
 
-// limits lists what the numbers do not say, the largest gap first.
+// caveats lists what the review's numbers do not cover, most important first.
 func limits(studies []*Study, r *availability.Rates) []string {
 	said := []string{
 		fmt.Sprintf("They are no forecast, and no basis for an SLA. Mistakes that stop the whole cluster would add about "+
@@ -122,7 +122,7 @@ func limits(studies []*Study, r *availability.Rates) []string {
 	return said
 }
 
-// brief writes 1h0m0s as 1 h.
+// formatDuration formats a duration without trailing zero units, so that 1h0m0s becomes "1 h".
 func brief(d time.Duration) string {
 	text := d.String()
 	for _, zero := range []string{"m0s", "h0m"} {

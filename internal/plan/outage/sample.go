@@ -8,14 +8,14 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// group has parts that are played with the same seeds, because their runs are not independent: with each seed, exactly
-// one of the control plane nodes leads etcd. The sum over all of them is one sample.
+// sampleGroup is a set of units that are simulated with the same seeds because their runs are not independent: for each
+// seed, exactly one control plane node is the etcd leader. The sum over the group's units forms one statistical sample.
 type group struct {
-	name  string // the same in each topology
-	parts []int  // indexes, as in a sequence
+	name  string // identifies the same group across topologies
+	parts []int  // unit indexes, numbered as in failureSequence
 }
 
-// grouped returns the groups: machines by their role, zones, common causes, and each planned work.
+// buildGroups returns the sample groups: machines by role, zones, common causes, and each kind of planned maintenance.
 func (s *Study) grouped() []group {
 	roles := map[string]spec.Role{}
 	for _, m := range s.Spec.Machines() {
@@ -40,8 +40,9 @@ func (s *Study) grouped() []group {
 	return all
 }
 
-// first returns with how many seeds a group is played at first. chosen: planned work costs more seconds than all
-// failovers, and they vary by a third; fewer than four samples hardly show by how much.
+// initialSeeds returns the number of seeds for the group's first round. A heuristic: planned maintenance causes more
+// downtime than all failovers together and varies by about a third, and fewer than four samples give a poor estimate of
+// that variance.
 func (g *group) first() int {
 	if g.name == string(Upgrade) || g.name == string(Reboot) {
 		return 4
@@ -49,10 +50,10 @@ func (g *group) first() int {
 	return 1
 }
 
-// samples returns the runs of a part of the group, by seed.
+// samples returns the observations in which only the given unit fails, in seed order.
 func (s *Study) samples(part int) []*Observation { return s.played[sequence{part}.key()] }
 
-// again returns the runs that are missing until a group has been played with so many seeds.
+// missingRuns returns the runs still needed for group g to reach the given number of seeds.
 func (s *Study) again(g group, seeds int) []Play {
 	var plays []Play
 	for seed := len(s.samples(g.parts[0])) + 1; seed <= seeds; seed++ {
@@ -63,8 +64,9 @@ func (s *Study) again(g group, seeds int) []Play {
 	return plays
 }
 
-// estimate returns the minutes a year that the parts of a group cost, each alone. A single run does not show how much
-// the lost seconds vary; then they are assumed to vary by as much as they are, and by a second at least.
+// estimate returns the annual downtime, in minutes, from single failures of the group's units. One run gives no
+// variance, so in that case the standard deviation is assumed to equal the measured downtime, and to be at least one
+// second.
 func (s *Study) estimate(g group, p Promise, rates *availability.Rates) availability.Estimate {
 	samples, assumed := make([]float64, len(s.samples(g.parts[0]))), 0.0
 	for _, i := range g.parts {
@@ -78,7 +80,7 @@ func (s *Study) estimate(g group, p Promise, rates *availability.Rates) availabi
 	return availability.EstimateOf(samples, assumed)
 }
 
-// sampled returns what the groups of each study have shown so far.
+// interimResults returns each study's downtime estimates from the samples collected so far.
 func sampled(studies []*Study, rates *availability.Rates) []*Result {
 	var results []*Result
 	for _, s := range studies {
@@ -91,7 +93,7 @@ func sampled(studies []*Study, rates *availability.Rates) []*Result {
 	return results
 }
 
-// sum returns the sum over all groups.
+// totalEstimate returns the annual downtime estimate for SLO p, summed over all sample groups.
 func (s *Study) sum(p Promise, rates *availability.Rates) availability.Estimate {
 	var sum availability.Estimate
 	for _, g := range s.groups {
@@ -100,23 +102,24 @@ func (s *Study) sum(p Promise, rates *availability.Rates) availability.Estimate 
 	return sum
 }
 
-// Budget limits how many runs are added to those that each study needs.
+// Budget limits the extra runs that are added on top of those each study requires.
 type Budget struct {
-	Events uint64 // of the simulations; unlike seconds, they are the same on each machine
+	Events uint64 // remaining simulation events; unlike wall-clock time, this cost is the same on every computer
 	looks  int
 }
 
-// looks is how often results are looked at, and so how often chance can make two equal topologies differ: after the
-// first runs, and after each addition. chosen: each addition has up to four times as many runs as there were.
+// maxAnalyses is the number of interim analyses: one after the initial runs and one after each batch of extra runs.
+// Each is an opportunity for equal topologies to differ by chance. maxSeedGrowth is a heuristic: each batch at most
+// quadruples the number of seeds.
 const (
 	looks  = 4
 	growth = 4
-	spare  = 4 // chosen: more seeds than thirty degrees of freedom would need, as there are fewer
+	spare  = 4 // A heuristic: a margin, because sample sizes are computed for 30 degrees of freedom and there are fewer.
 )
 
-// More returns the runs that narrow the comparison of studies most, after Neyman: the more a group's minutes vary and
-// the fewer events its runs take, the more seeds it gets. All topologies get the same seeds. none: each pair is told
-// apart or found alike, or the budget is used up. A topology that is alone is compared with itself.
+// ExtraRuns returns the additional runs that best narrow the comparison of the studies. It uses Neyman allocation: a
+// group gets more seeds the more its downtime varies and the cheaper its runs are. All topologies get the same seeds.
+// The result is empty once every pair is decided or the budget is exhausted. A single topology is compared with itself.
 func More(studies []*Study, rates *availability.Rates, budget *Budget) []Play {
 	budget.looks++
 	if budget.looks == looks {
@@ -128,7 +131,7 @@ func More(studies []*Study, rates *availability.Rates, budget *Budget) []Play {
 		compared = []*Study{studies[0], studies[0]}
 	}
 	results := sampled(compared, rates)
-	seeds, open := map[string]int{}, false // by group
+	seeds, open := map[string]int{}, false // seeds is keyed by group name
 	for _, c := range compare(results) {
 		if c.Says == Open {
 			open = true
@@ -138,7 +141,7 @@ func More(studies []*Study, rates *availability.Rates, budget *Budget) []Play {
 		}
 	}
 	plays := budget.afford(studies, seeds)
-	if open && len(plays) == 0 { // only too few samples keep the ranges wide: planned work has most of the variance
+	if open && len(plays) == 0 { // The intervals are wide only because samples are few. Add seeds for planned maintenance, which has most of the variance.
 		for _, work := range []Kind{Upgrade, Reboot} {
 			seeds[string(work)] = (&group{name: string(work)}).first() + spare*budget.looks
 		}
@@ -147,11 +150,11 @@ func More(studies []*Study, rates *availability.Rates, budget *Budget) []Play {
 	return plays
 }
 
-// wants notes how many seeds each group needs so that a comparison is decided.
+// requestSeeds records in seeds how many seeds each group needs to decide comparison c.
 func (s *Study) wants(c *Comparison, minutes float64, rates *availability.Rates, seeds map[string]int) {
-	apart := math.Abs(math.Log(c.Ratio[0]*c.Ratio[1])) / 2 // the middle, as a logarithm
+	apart := math.Abs(math.Log(c.Ratio[0]*c.Ratio[1])) / 2 // the midpoint of the ratio interval, on a log scale
 	apart = max(apart, math.Log(alike)-apart)
-	precise := minutes * apart / availability.Student(c.misses, 30) // chosen: so many degrees of freedom
+	precise := minutes * apart / availability.Student(c.misses, 30) // A heuristic: assume 30 degrees of freedom.
 	deviations, sum := make([]float64, len(s.groups)), 0.0
 	for i, g := range s.groups {
 		n := float64(len(s.samples(g.parts[0])))
@@ -168,7 +171,7 @@ func (s *Study) wants(c *Comparison, minutes float64, rates *availability.Rates,
 	}
 }
 
-// cost returns how many events the runs of a group take with one seed.
+// cost returns the number of simulation events needed to run group g with one seed.
 func (s *Study) cost(g group) uint64 {
 	events := uint64(1)
 	for _, i := range g.parts {
@@ -177,9 +180,10 @@ func (s *Study) cost(g group) uint64 {
 	return events
 }
 
-// afford returns the runs with so many seeds of each group. If they take more events than are left, each group gets the
-// same share of what it needs. A group in which only some writes fail until the repair gets its first seeds in any
-// case, unless nothing is left: one run says so little about that share that no comparison could be decided.
+// allocate returns the runs that bring each group up to the requested number of seeds, and deducts their cost. If they
+// exceed the budget, all requests are scaled down by the same factor. A group with a partial write outage always gets
+// its first extra seeds while any budget remains, because one run estimates the failing fraction too poorly to decide a
+// comparison.
 func (b *Budget) afford(studies []*Study, seeds map[string]int) []Play {
 	within := func(share float64) (plays []Play, events uint64) {
 		for _, s := range studies {
@@ -202,7 +206,7 @@ func (b *Budget) afford(studies []*Study, seeds map[string]int) []Play {
 	return plays
 }
 
-// partly reports whether some writes fail while a part is down, but not all.
+// causesPartialOutage reports whether some, but not all, writes fail while the given unit is down.
 func (s *Study) partly(part int) bool {
 	settled := s.samples(part)[0].Down[0][Write].Settled
 	return settled >= availability.Lasting && settled < 1

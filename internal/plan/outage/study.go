@@ -11,30 +11,30 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Study finds out what users lose in one topology when its parts fail, and through planned work. Next returns the runs
-// that it needs. The caller plays them, hands each Observation to Saw, and calls Next again, until there are none.
-// Between the first and the second time, More returns further seeds of the runs that decide a comparison.
+// Study measures the downtime of one topology due to failures and planned maintenance. The caller executes the runs
+// that Next returns, passes each Observation to StudyRun.Record, and repeats until Next returns nothing. Between the
+// first and second call to Next, ExtraRuns returns additional seeds for the runs that decide a comparison.
 type Study struct {
 	*scenario.Topology
-	Parts []Part // that fail
+	Parts []Part // the units that can fail
 
-	most   int               // parts that fail at the same time
-	every  bool              // play each sequence, also those that are equivalent to another one
-	kinds  map[string]string // by machine; those of one kind are equivalent as long as they do the same
+	most   int               // maximum number of simultaneous failures
+	every  bool              // if true, simulate every failure sequence, even those equivalent to another one
+	kinds  map[string]string // keyed by machine name; machines of one class are interchangeable while they have the same role
 	rounds int
-	works  []Part                    // planned
-	trials []Part                    // that measure the times of requests, and a restore
-	apart  bool                      // Heartbeat is among the promises
-	groups []group                   // that are played with several seeds
-	played map[string][]*Observation // by sequence, then by seed
-	same   map[string]sequence       // by a sequence that is not played, the equivalent one that is
-	means  map[string]Loss           // what mean has returned
+	works  []Part                    // planned maintenance: the upgrade and the reboots
+	trials []Part                    // runs that measure request latency and an etcd restore
+	apart  bool                      // true if SLOHeartbeat is among the reported SLOs
+	groups []group                   // groups of units that are simulated with several seeds
+	played map[string][]*Observation // keyed by failure sequence; each list is in seed order
+	same   map[string]sequence       // maps a sequence that is not simulated to an equivalent one that is
+	means  map[string]Loss           // memoized results of meanLoss
 }
 
-// sequence has the indexes of parts in the order in which they fail, each while those before it are down.
+// failureSequence lists unit indexes in order of failure. Each unit fails while the earlier ones are still down.
 type sequence []int
 
-// key returns the sequence as text, since a slice cannot be the key of a map.
+// key encodes the sequence as a string so that it can be used as a map key.
 func (q sequence) key() string {
 	var text []rune
 	for _, i := range q {
@@ -43,10 +43,10 @@ func (q sequence) key() string {
 	return string(text)
 }
 
-// without returns the sequence in which one of the parts does not fail.
+// without returns a copy of the sequence with its nth element removed.
 func (q sequence) without(n int) sequence { return slices.Delete(slices.Clone(q), n, n+1) }
 
-// orders returns all orders in which the same parts can fail, this one first.
+// permutations returns every ordering of the sequence, starting with the sequence itself.
 func (q sequence) orders() []sequence {
 	if len(q) < 2 {
 		return []sequence{q}
@@ -60,8 +60,9 @@ func (q sequence) orders() []sequence {
 	return all
 }
 
-// NewStudy returns a study of a topology in which up to most parts fail at the same time, and machines reboot for that
-// long. With every, it asks for a run of each sequence, also where an equivalent one would do.
+// NewStudy returns a study of topology t with up to maxFailures simultaneous failures. reboot is how long a machine
+// takes to reboot. If exhaustive is true, every failure sequence is simulated, even when an equivalent one would
+// suffice.
 func NewStudy(t *scenario.Topology, most int, every bool, reboot time.Duration) *Study {
 	study := &Study{Topology: t, Parts: Parts(t.Spec), most: most, every: every, kinds: map[string]string{},
 		works: works(t.Spec, reboot), trials: trials(t.Spec),
@@ -69,7 +70,7 @@ func NewStudy(t *scenario.Topology, most int, every bool, reboot time.Duration) 
 	study.groups = study.grouped()
 	for _, m := range t.Spec.Machines() {
 		kind := fmt.Sprint(m.Role, m.Member, m.Name == t.Spec.Server())
-		if m.Role == spec.RoleLoadBalancer { // one of them has the shared address, and Role does not say which
+		if m.Role == spec.RoleLoadBalancer { // load balancers are not interchangeable: only one of them holds the virtual IP
 			kind = m.Name
 		}
 		study.kinds[m.Name] = kind
@@ -77,7 +78,7 @@ func NewStudy(t *scenario.Topology, most int, every bool, reboot time.Duration) 
 	return study
 }
 
-// States returns how many combinations of most parts there are.
+// NumCombinations returns the number of ways to choose maxFailures of the study's units.
 func (s *Study) States() float64 {
 	n := 1.0
 	for i := range s.most {
@@ -86,14 +87,14 @@ func (s *Study) States() float64 {
 	return n
 }
 
-// Play is a run that a study needs.
+// StudyRun is one simulation that a Study needs: a failure sequence and a seed.
 type Play struct {
 	*Study
 	sequence sequence
-	seed     uint64 // from 1
+	seed     uint64 // seeds start at 1
 }
 
-// Saw records what the run has shown. Runs of one sequence are recorded in the order of their seeds.
+// Record stores the run's observation in its study. Runs of the same failure sequence must be recorded in seed order.
 func (p Play) Saw(o *Observation) {
 	key := p.sequence.key()
 	p.played[key] = append(p.played[key], o)
@@ -114,9 +115,9 @@ func (s *Study) parts(q sequence) []*Part {
 	return all
 }
 
-// Next returns the runs that are needed next; none: the study is complete. In the first round, each machine, each zone
-// and each group of equal machines fails alone. That shows what the other machines do then, and so which sequences are
-// equivalent. Planned work belongs to this round, too.
+// Next returns the next batch of runs, or nil when the study is complete. The first batch covers planned maintenance
+// and the single failure of each machine, zone and common-cause group. Its results show the roles that the remaining
+// machines take on, which determines which failure sequences are equivalent.
 func (s *Study) Next() []Play {
 	s.rounds++
 	switch s.rounds {
@@ -136,7 +137,7 @@ func (s *Study) Next() []Play {
 	return nil
 }
 
-// others returns the runs that are needed besides those of the groups.
+// secondRoundRuns returns the failure runs that are needed in addition to those of the sample groups.
 func (s *Study) others() []Play {
 	var wanted []sequence
 	for _, set := range s.sets() {
@@ -162,8 +163,8 @@ func (s *Study) others() []Play {
 	return plays
 }
 
-// sets returns the sets of parts that fail at the same time, the smaller ones first. In each the indexes ascend. Sets
-// in which one part takes another one down are left out.
+// failureSets returns the sets of units that fail simultaneously, smallest first, each with ascending indexes. Sets in
+// which one unit contains another are omitted.
 func (s *Study) sets() []sequence {
 	var all, smaller []sequence
 	for i := range s.Parts {
@@ -186,23 +187,23 @@ func (s *Study) sets() []sequence {
 	return all
 }
 
-// overlaps reports whether a part takes down one of the others, or one of them takes it down.
+// overlaps reports whether unit i contains, or is contained in, any of the other units.
 func (s *Study) overlaps(others []int, i int) bool {
 	return slices.ContainsFunc(others, func(j int) bool {
 		return s.Parts[i].within(s.Parts[j].Machines) || s.Parts[j].within(s.Parts[i].Machines)
 	})
 }
 
-// tells reports whether a run of several failures can show anything new: there is a promise that none of them stops
-// alone. Only the first round decides this, so that shards can play the second one without each other's results.
+// isInformative reports whether simulating a set of failures can show anything new, that is, whether some SLO survives
+// each of the failures alone. It uses only first-round results, so shards can run the second round independently.
 func (s *Study) tells(set sequence) bool {
 	return slices.ContainsFunc(s.promises(), func(p Promise) bool {
 		return !slices.ContainsFunc(set, func(i int) bool { return s.played[sequence{i}.key()][0].Down[0][p].Settled == 1 })
 	})
 }
 
-// class returns a text that equivalent sequences share: parts of one kind fail that do the same at that time. What a
-// part does after several failures follows from what it does after each of them alone.
+// equivalenceKey returns a key shared by equivalent failure sequences: those in which units of the same class and role
+// fail in the same order. A unit's role after several failures is inferred from its role after each single failure.
 func (s *Study) class(q sequence) string {
 	said := s.does(q[0], s.played[sequence{0}.key()][0].Roles[0])
 	for n, i := range q[1:] {
@@ -214,8 +215,9 @@ func (s *Study) class(q sequence) string {
 	return said
 }
 
-// does returns the kind of a part and what its machines do. Of the components that they lead, only etcd matters, or for
-// a process itself: the others cost a few seconds, too little where several failures must coincide.
+// roleKey encodes the kind of unit i and the roles of its machines. Only etcd leadership is included or, for a process,
+// the leadership of that process. Other leader changes cost a few seconds, which is negligible when several failures
+// must coincide.
 func (s *Study) does(i int, roles map[string]Role) string {
 	p := &s.Parts[i]
 	if p.Kind == Link {
@@ -235,7 +237,8 @@ func (s *Study) does(i int, roles map[string]Role) string {
 	return kind + " " + strings.Join(each, ", ")
 }
 
-// seen returns the runs that show a sequence, or an equivalent one; none: what it loses follows from smaller ones.
+// observationsFor returns the observations of sequence q or its equivalent, and the sequence that was actually
+// simulated. The observations are nil if the loss must be derived from shorter sequences.
 func (s *Study) seen(q sequence) ([]*Observation, sequence) {
 	if same, found := s.same[q.key()]; found {
 		q = same
@@ -243,8 +246,7 @@ func (s *Study) seen(q sequence) ([]*Observation, sequence) {
 	return s.played[q.key()], q
 }
 
-// loss returns what a promise loses when the last part of a sequence fails, and when it comes back. It is the mean of
-// all runs.
+// loss returns the impact on SLO p when the last unit of sequence q fails and recovers, averaged over all runs.
 func (s *Study) loss(q sequence, p Promise) Loss {
 	all, _ := s.seen(q)
 	if all == nil {
@@ -272,12 +274,11 @@ func (s *Study) loss(q sequence, p Promise) Loss {
 	return loss
 }
 
-// follows returns the loss of a sequence that was not played: the worst that some of its parts cause without the
-// others.
+// deriveLoss returns the loss of a sequence that was not simulated: the worst loss among its subsequences.
 func (s *Study) follows(q sequence, p Promise) Loss {
 	last := len(q) - 1
 	worst := s.loss(q[:last], p)
-	worst.Failover, worst.Return = 0, 0 // the last failure changes nothing
+	worst.Failover, worst.Return = 0, 0 // the last failure adds no transient downtime
 	for n := range last {
 		if loss := s.loss(q.without(n), p); loss.Settled > worst.Settled {
 			worst = loss

@@ -17,7 +17,7 @@ import (
 	"ksim/internal/thorough"
 )
 
-// shortly plays a run that a study needs, in a shorter scenario with one probe.
+// observeShortRun executes a study's run in a shortened scenario that has only the write probe.
 func shortly(t *testing.T, p Play) *Observation {
 	t.Helper()
 	from, err := scenario.Builtin("lose")
@@ -32,7 +32,7 @@ func shortly(t *testing.T, p Play) *Observation {
 	return o
 }
 
-// studyOf returns a study in which only control plane nodes fail.
+// controlPlaneStudy returns a study in which only control plane nodes fail.
 func studyOf(t *testing.T, topology string, most int, every bool) *Study {
 	t.Helper()
 	found, err := scenario.NamedTopology(topology)
@@ -48,8 +48,8 @@ func studyOf(t *testing.T, topology string, most int, every bool) *Study {
 	return s
 }
 
-// Equivalent sequences are played once. It makes no difference: playing each gives the same sets that stop writes, and
-// the same minutes, except for single requests that fail by chance.
+// Simulating only one of several equivalent sequences must give the same minimal cut sets and the same downtime as
+// simulating all of them, apart from individual requests that fail by chance.
 func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 	thorough.Skip(t)
 	every, few := studyOf(t, "stacked-4", 2, true), studyOf(t, "stacked-4", 2, false)
@@ -74,8 +74,8 @@ func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 	assert.InEpsilon(t, a.MinutesPerYear.Total(), b.MinutesPerYear.Total(), 0.2)
 }
 
-// Writes need a majority of the etcd members. With 1 to 7 members, runs lose them exactly when fewer are left. The
-// minutes that follow are those of the binomial distribution.
+// For 1 to 7 etcd members, writes must fail exactly when quorum is lost, and the resulting downtime must match the
+// binomial distribution.
 func TestMinutesOfOneToSevenMembersFollowFromTheQuorum(t *testing.T) {
 	thorough.Skip(t)
 	rates, err := availability.ReadRates("", nil)
@@ -99,7 +99,7 @@ func TestMinutesOfOneToSevenMembersFollowFromTheQuorum(t *testing.T) {
 		for failed := 1; failed <= most; failed++ {
 			assert.Equal(t, lost(failed), shown.Down[failed-1][Write].Settled, "%s without %d members", topology, failed)
 		}
-		for _, set := range s.sets() { // the same holds for all other members
+		for _, set := range s.sets() { // assume the same result for every other set of members
 			for _, q := range set.orders() {
 				s.played[q.key()] = []*Observation{quorumOf(lost, len(q))}
 			}
@@ -112,7 +112,8 @@ func TestMinutesOfOneToSevenMembersFollowFromTheQuorum(t *testing.T) {
 	}
 }
 
-// quorumOf is what a run shows in which so many parts fail, where lost returns the share of the writes that fail then.
+// fakeObservation returns an observation in which the given number of units fail in turn. lost maps the number of
+// failed units to the fraction of failing writes.
 func quorumOf(lost func(failed int) float64, parts int) *Observation {
 	o := &Observation{}
 	for i := range parts {
@@ -130,7 +131,7 @@ func choose(n, k int) float64 {
 	return c
 }
 
-// Upgrades of Kubernetes leave load balancers alone; reboots reach all machines, nodes first.
+// Kubernetes upgrades skip load balancers. Reboots cover all machines, starting with the nodes.
 func TestPlannedWorkGoesFromNodeToNode(t *testing.T) {
 	found, err := scenario.NamedTopology("stacked-2")
 	require.NoError(t, err)
@@ -142,7 +143,8 @@ func TestPlannedWorkGoesFromNodeToNode(t *testing.T) {
 	assert.Equal(t, "1.38.3", next("v1.38.2"))
 }
 
-// A zone takes its machines down, but a process that hangs is another failure than the loss of its machine.
+// A zone failure includes the failure of its machines, but a hung process is a different failure from the loss of its
+// machine.
 func TestAHangingProcessIsNoPartOfItsZone(t *testing.T) {
 	s := &Study{Parts: []Part{{Name: "lb-1", Kind: Machine, Machines: []string{"lb-1"}},
 		{Name: "zone/a", Kind: Zone, Machines: []string{"lb-1", "cp-1"}},
@@ -157,8 +159,8 @@ func TestAHangingProcessIsNoPartOfItsZone(t *testing.T) {
 	}
 }
 
-// Links and processes count in the minutes only with a rate. Then each costs its own failures, and what it stops alone
-// is also stopped while something else is down.
+// Links and processes add downtime only if they have a failure rate. An SLO that one of them violates alone is also
+// violated while other units are down.
 func TestLinksAndProcessesCountIfTheirRatesAreKnown(t *testing.T) {
 	s := &Study{most: 2, played: map[string][]*Observation{}, means: map[string]Loss{}, Parts: []Part{
 		{Name: "lb-1", Kind: Machine, Machines: []string{"lb-1"}},
@@ -171,7 +173,7 @@ func TestLinksAndProcessesCountIfTheirRatesAreKnown(t *testing.T) {
 	pair := []*Observation{quorumOf(func(failed int) float64 { return float64(failed - 1) }, 2)}
 	s.played[sequence{0, 1}.key()], s.played[sequence{1, 0}.key()] = pair, pair
 	minutes := func(rates string) float64 {
-		always := "machine: {perYear: 1, repair: 876h}\n" // down for 1/11 of the time
+		always := "machine: {perYear: 1, repair: 876h}\n" // each machine is down 1/11 of the time
 		r, err := availability.ReadRates("mine.yaml", []byte(always+rates))
 		require.NoError(t, err)
 		return s.minutes(&r)[Write].MinutesPerYear.Settled / 525_600

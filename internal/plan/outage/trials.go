@@ -12,12 +12,12 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// trials returns the runs that do not count in the minutes. Requests are timed with etcd's leader in each zone, because
-// its place decides how far they travel, and without each zone that has a member. In a single zone, the leader is lost
-// instead. The last trial is the restore.
+// trialUnits returns the runs that do not count toward downtime. Latency is measured with the etcd leader in each zone,
+// since its location determines how far requests travel, and again with each of those zones down. In a single-zone
+// cluster, the leader's machine is taken down instead. The last trial is the etcd restore.
 func trials(s *spec.Cluster) []Part {
 	var members []string
-	var leaders []spec.Machine // one in each zone
+	var leaders []spec.Machine // one etcd member per zone
 	for _, m := range s.Machines() {
 		if !m.Member {
 			continue
@@ -49,27 +49,27 @@ func trials(s *spec.Cluster) []Part {
 	return slices.Concat(healthy, reduced, []Part{restore})
 }
 
-// trial returns the run of the i-th trial.
+// trial returns the run for the ith trial.
 func (s *Study) trial(i int) Play { return Play{s, sequence{len(s.Parts) + len(s.works) + i}, 1} }
 
-// Percentiles say how long the requests took that were answered, in seconds.
+// Percentiles holds latency percentiles of successful requests, in seconds.
 type Percentiles struct {
 	P50    float64 `json:"p50"`
 	P90    float64 `json:"p90"`
 	P99    float64 `json:"p99"`
-	Failed float64 `json:"failed"` // the share of the requests that were not
+	Failed float64 `json:"failed"` // fraction of requests that failed
 }
 
-// Times says how long requests take in one state of the cluster.
+// LatencyResult holds the request latency measured in one state of the cluster.
 type Times struct {
-	When    string      `json:"when"`    // cp-1 leads etcd; without zone a
-	Healthy bool        `json:"healthy"` // nothing is down
+	When    string      `json:"when"`    // describes the cluster state, such as "cp-1 leads etcd" or "without zone a"
+	Healthy bool        `json:"healthy"` // true if no machine is down
 	Write   Percentiles `json:"write"`
 	Read    Percentiles `json:"read"`
 	Run     string      `json:"run"`
 }
 
-// observeTimes plays the scenario that measures the times of requests.
+// observeLatency runs the scenario that measures request latency.
 func observeTimes(s *scenario.Scenario, options runner.Options) (*Observation, error) {
 	run, result, err := runner.Play(s, options)
 	if err == nil {
@@ -98,19 +98,21 @@ func (s *Study) timings() []Times {
 	return all
 }
 
-// slower reports whether requests take noticeably longer than others. chosen: half as long again, and 10 ms more.
+// slowerThan reports whether p is noticeably slower than another measurement. A heuristic: the median must be both 50%
+// and 10 ms higher.
 func (p Percentiles) slower(than Percentiles) bool {
 	return p.P50 > 1.5*than.P50 && p.P50 > than.P50+0.01
 }
 
-// Notable returns the states that a reader needs. The first is the healthy cluster with the leader that makes writes
-// slowest. The best leader follows if it is much better, and the worst loss that writes survive if it is much worse.
+// NotableLatencies returns the latency results worth showing. The first is the healthy cluster with the leader
+// placement that makes writes slowest. It is followed by the best placement if that is much faster, and by the slowest
+// degraded state that writes survive if that is much slower.
 func (r *Result) Notable() []Times {
 	var healthy, reduced []Times
 	for _, t := range r.Slow {
 		if t.Healthy {
 			healthy = append(healthy, t)
-		} else if t.Write.Failed < 0.5 { // else it is an outage, and counts in the minutes
+		} else if t.Write.Failed < 0.5 { // a higher failure rate is an outage and counts as downtime instead
 			reduced = append(reduced, t)
 		}
 	}
@@ -133,22 +135,23 @@ func (r *Result) Notable() []Times {
 	return all
 }
 
-// Restored says what it costs when etcd has to be restored from a backup. Times are in seconds.
+// RestoreCost describes the cost of restoring etcd from a backup. All times are in seconds.
 type Restored struct {
-	After   string  `json:"after"`   // the loss that makes it necessary
-	PerYear float64 `json:"perYear"` // of that loss
-	// Takes is measured: from switching the machines on until writes succeed and pods are replaced; 0: that never came.
+	After   string  `json:"after"`   // describes the loss that makes a restore necessary
+	PerYear float64 `json:"perYear"` // how often that loss occurs per year
+	// Takes is the measured time from powering on the machines until writes succeed and pods are replaced, or 0 if the
+	// cluster never recovered.
 	Takes float64 `json:"takes"`
-	// RecoveryTime (RTO) adds the time until somebody has replaced the disks; 0: the restore failed.
+	// RecoveryTime (RTO) is Takes plus the time needed to replace the disks, or 0 if the restore failed.
 	RecoveryTime float64 `json:"recoveryTime"`
-	// RecoveryPoint (RPO) is the age of the backup at worst. On average it is half as old.
+	// RecoveryPoint (RPO) is the worst-case age of the backup. The average age is half of that.
 	RecoveryPoint float64 `json:"recoveryPoint"`
-	WritesLost    int64   `json:"writesLost"` // in the run, whose backup is a minute old
-	AppLost       float64 `json:"appLost"`    // requests to the application that failed in the run, as a time
+	WritesLost    int64   `json:"writesLost"` // writes lost in the simulated restore, which uses a one-minute-old backup
+	AppLost       float64 `json:"appLost"`    // application downtime during the simulated restore
 	Run           string  `json:"run"`
 }
 
-// observeRestore plays the scenario of a restore, which is its last step but one.
+// observeRestore runs the etcd restore scenario. The restore itself is the second-to-last step.
 func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation, error) {
 	run, err := newWatch(s, options, nil)
 	if err != nil {
@@ -177,8 +180,9 @@ func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation,
 	return o, nil
 }
 
-// restore returns what a restore costs. It is needed when a single disk has all data of etcd, and otherwise only when a
-// common cause destroys the disks of all members: one member that survives is enough to begin a new cluster.
+// restoreCost returns the cost and frequency of an etcd restore. A restore is needed if etcd's data is on a single disk
+// and that disk fails. Otherwise it takes a common-cause failure of all members' disks, because one surviving member is
+// enough to start a new cluster.
 func (s *Study) restore(rates *availability.Rates) *Restored {
 	if len(s.trials) == 0 {
 		return nil

@@ -14,24 +14,26 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// watch plays a run, and looks at its workers every second. The probes show what people outside lose; workers may have
-// another way to the API. A worker is healthy unless it is among the parts that fail, or is cordoned for planned work.
+// workerMonitor executes a run and inspects its workers every second. It complements the probes, which only show what
+// external clients see; workers may reach the API server by another path. A worker counts as healthy unless it is one
+// of the failing machines or is cordoned for maintenance.
 type watch struct {
 	*runner.Run
-	failing []string // machines
+	failing []string // names of the machines that the scenario takes down
 
-	overdue   []float64       // by second, the share of the healthy workers whose heartbeat is overdue
+	overdue   []float64       // for each second, the fraction of healthy workers whose heartbeat is overdue
 	usual     time.Duration   // the longest time between two heartbeats before the first step
-	notReady  map[string]bool // by worker, at the last look
+	notReady  map[string]bool // whether each worker was NotReady at the previous poll
 	alarms    int
 	noticed   time.Duration // when the first failed worker was marked NotReady
-	forgotten int64         // confirmed writes that are lost in the end
+	forgotten int64         // writes that etcd acknowledged but had lost by the end of the run
 }
 
-// slack is how much later than usual a heartbeat may come. chosen: the timeout of the probes.
+// heartbeatSlack is how much later than usual a heartbeat may arrive before it counts as overdue. A heuristic: it
+// equals the probes' timeout.
 const slack = 2 * time.Second
 
-// newWatch returns a run that is ready to be played. The caller closes its kernel.
+// newWorkerMonitor prepares a run of the scenario and returns its monitor. The caller must close the run's kernel.
 func newWatch(s *scenario.Scenario, options runner.Options, failing []string) (*watch, error) {
 	run, err := runner.NewRun(s, options)
 	if err != nil {
@@ -44,10 +46,11 @@ func newWatch(s *scenario.Scenario, options runner.Options, failing []string) (*
 	return &watch{Run: run, failing: failing, notReady: map[string]bool{}}, nil
 }
 
-// reach plays on until a time since the start, or to the end of the run.
+// runUntil advances the simulation to the given time since the scenario started, or to the end of the run, polling the
+// workers every second.
 func (w *watch) reach(at time.Duration) error {
 	for !w.Ended() {
-		next := time.Duration(len(w.overdue))*time.Second + time.Second/2 // steps and phases end on whole seconds
+		next := time.Duration(len(w.overdue))*time.Second + time.Second/2 // poll on the half second, because steps and phases end on whole seconds
 		if next > at {
 			return w.Reach(at)
 		}
@@ -59,7 +62,7 @@ func (w *watch) reach(at time.Duration) error {
 	return nil
 }
 
-// finish plays the rest of the run. A step that fails is an error.
+// finish runs the simulation to its end. It returns an error if any scenario step failed.
 func (w *watch) finish() (*runner.Result, error) {
 	if err := w.reach(scenario.MaxLength); err != nil {
 		return nil, err
@@ -104,7 +107,7 @@ func (w *watch) look() {
 	w.overdue = append(w.overdue, overdue/max(healthy, 1))
 }
 
-// overdueIn is the counter of Heartbeat.
+// heartbeatDowntime is the downtimeFunc for SLOHeartbeat.
 func (w *watch) overdueIn(during window) time.Duration {
 	seconds := 0.0
 	for i, share := range w.overdue {
@@ -115,8 +118,8 @@ func (w *watch) overdueIn(during window) time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
-// testHeartbeats adds Heartbeat to the promises of all studies if, in one of them, the loss of a machine stops writes
-// from outside while the workers still reach the API.
+// selectHeartbeatSLO enables SLOHeartbeat in all studies if, in any of them, losing a machine stops external writes
+// while the workers can still reach the API server.
 func testHeartbeats(studies []*Study) {
 	apart := slices.ContainsFunc(studies, func(s *Study) bool {
 		for i := range s.Parts {
@@ -125,7 +128,7 @@ func testHeartbeats(studies []*Study) {
 			}
 			down := s.samples(i)[0].Down[0]
 			beats, tested := down[Heartbeat]
-			if tested && down[Write].Settled >= 0.1 && beats.Settled < availability.Lasting { // chosen: less may be chance
+			if tested && down[Write].Settled >= 0.1 && beats.Settled < availability.Lasting { // A heuristic: fewer than 10% failed writes may be noise.
 				return true
 			}
 		}
@@ -136,13 +139,16 @@ func testHeartbeats(studies []*Study) {
 	}
 }
 
-// Alarms says how soon the control plane takes a silent worker for dead, and how often it is wrong.
+// FailureDetection describes how quickly the control plane marks a dead worker NotReady, and how often it marks a
+// healthy one.
 type Alarms struct {
-	// Noticed is after how many seconds a worker without power is NotReady, on average; 0: never.
+	// Noticed is the mean number of seconds until a powered-off worker is marked NotReady, or 0 if it never is.
 	Noticed float64 `json:"noticed"`
-	// PerYear is how often a healthy worker is marked NotReady because another part fails, or through planned work.
+	// PerYear is how often per year a healthy worker is marked NotReady because of another failure or planned
+	// maintenance.
 	PerYear float64 `json:"perYear"`
-	// Runs are the commands that show the first, and the largest share of the second if there is one.
+	// Runs holds the command that reproduces Noticed and, if there are false alarms, the command for their largest
+	// source.
 	Runs []string `json:"runs"`
 }
 

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// What names what users lose when the promise is broken.
+// DisplayName returns the name of the SLO as used in reports, such as "API writes".
 func (p Promise) What() string {
 	return map[Promise]string{Write: "API writes", Read: "API reads", Repair: "replacement of pods",
 		Schedule: "scheduling", App: "the application", Heartbeat: "heartbeats of workers"}[p]
 }
 
-// fail says that a share of what is asked for fails.
+// describeFailure returns a phrase saying that the given fraction of the SLO's requests fail.
 func (p Promise) fail(share float64) string {
 	return percent(share) + map[Promise]string{Write: " of API writes fail", Read: " of API reads fail",
 		Repair: " of lost pods are not replaced", Schedule: " of new pods get no node",
@@ -29,7 +29,7 @@ func whats(promises []Promise) []string {
 	return all
 }
 
-// Digits writes a number with two significant digits: the failure rates are no more precise.
+// FormatNumber formats a number with two significant digits, since the failure rates are no more precise than that.
 func Digits(x float64) string {
 	switch {
 	case x < 0.005:
@@ -55,7 +55,7 @@ func thousands(n int) string {
 	return fmt.Sprintf("%s,%03d", thousands(n/1000), n%1000)
 }
 
-// Spoken writes the name of a part in words: zone a, the disk of cp-1, a hanging etcd on cp-1.
+// DescribeUnit turns a unit name into a phrase, such as "zone a", "the disk of cp-1" or "a hanging etcd on cp-1".
 func Spoken(name string) string {
 	if process, machine, is := strings.Cut(name, "@"); is {
 		return "a hanging " + process + " on " + machine
@@ -72,7 +72,7 @@ func Spoken(name string) string {
 	return kind + " " + of
 }
 
-// Sets writes sets of parts in few words: lb-1; any 2 of cp-1, cp-2, cp-3; worker-1 with cp-1 or cp-2.
+// DescribeSets describes sets of units concisely, as in "lb-1; any 2 of cp-1, cp-2, cp-3; worker-1 with cp-1 or cp-2".
 func Sets(sets [][]string) string {
 	var spoken [][]string
 	for _, set := range sets {
@@ -85,7 +85,7 @@ func Sets(sets [][]string) string {
 	return strings.Join(phrases(spoken), "; ")
 }
 
-// phrases writes sets, each phrase as many of one size as possible.
+// setPhrases returns phrases that describe the sets. Each phrase covers as many sets of the same size as possible.
 func phrases(sets [][]string) []string {
 	var said []string
 	for len(sets) > 0 {
@@ -112,13 +112,14 @@ func has(sets [][]string, set []string) bool {
 	return slices.ContainsFunc(sets, func(s []string) bool { return slices.Equal(s, set) })
 }
 
-// within returns the sets of which all parts are in a group.
+// subsetsOf returns the sets whose units are all in group.
 func within(sets [][]string, group []string) [][]string {
 	outside := func(part string) bool { return !slices.Contains(group, part) }
 	return slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return slices.ContainsFunc(s, outside) })
 }
 
-// anyOf returns a group of parts of which any so many are a set, beginning with the first set.
+// findAnyKGroup grows the first set, of size k, into a group of units in which every combination of k units is one of
+// the sets.
 func anyOf(sets [][]string) []string {
 	group, size := slices.Clone(sets[0]), len(sets[0])
 	for _, set := range sets {
@@ -135,9 +136,10 @@ func anyOf(sets [][]string) []string {
 	return group
 }
 
-// product writes as many sets as possible in the form "a or b with c or d", and returns them.
+// productPhrase describes as many sets as possible in the form "a or b with c or d", and returns the phrase and the
+// sets it covers.
 func product(sets [][]string) (phrase string, told [][]string) {
-	rests := map[string][][]string{} // by part, the other parts of its sets
+	rests := map[string][][]string{} // for each unit, the remaining units of every set that contains it
 	var parts []string
 	for _, set := range sets {
 		for i, part := range set {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestSetsAreToldInFewWords(t *testing.T) {
-	for want, sets := range map[string][][]string{ // any order: each is checked alone
+	for want, sets := range map[string][][]string{ // any order: each test case is independent
 		"":                    nil,
 		"a and b":             {{"a", "b"}},
 		"any 3 of a, b, c, d": {{"a", "b", "c"}, {"a", "b", "d"}, {"a", "c", "d"}, {"b", "c", "d"}},
@@ -24,12 +24,13 @@ func TestSetsAreToldInFewWords(t *testing.T) {
 
 func TestNumbersHaveTwoDigits(t *testing.T) {
 	for x, want := range map[float64]string{0: "0", 0.0049: "0", 0.0157: "0.016", 3.8000000000000003: "3.8", 9.96: "10",
-		49.6: "50", 2135: "2,100", 1_250_000: "1,300,000"} { // any order: each is checked alone
+		49.6: "50", 2135: "2,100", 1_250_000: "1,300,000"} { // any order: each test case is independent
 		assert.Equal(t, want, Digits(x), "%v", x)
 	}
 }
 
-// A zone with a single machine and that machine are the same: whichever fails second changes nothing.
+// A zone with a single machine is equivalent to that machine, so whichever of the two fails second has no further
+// effect.
 func TestAZoneOfOneMachineIsThatMachine(t *testing.T) {
 	one := []string{"worker-3"}
 	l := losses{Study: &Study{Parts: []Part{{Name: "worker-3", Kind: Machine, Machines: one},

@@ -1,9 +1,9 @@
-// Package review writes a comparison of topologies: as text, and as a document to print and sign.
+// Package review renders a comparison of topologies as plain text or as a printable HTML document.
 //
-// It leaves out every judgement: the sentences and the numbers come from an outage.Review.
+// It draws no conclusions of its own: all statements and numbers come from an outage.Review.
 //
-// What always holds: the same review gives the same document. The document is one file without a script, and loads
-// nothing. Each number in a chart also stands beside it as text.
+// Rendering is deterministic. The HTML document is a single file with no scripts or external resources, and every
+// number in a chart also appears next to it as text.
 //
 // Start reading at Document.HTML, then review.html.
 package review
@@ -32,25 +32,25 @@ import (
 //go:embed review.html
 var markup string
 
-// Style is what a document needs in addition to the style sheet of all pages.
+// Style is the CSS that a review document needs in addition to the style sheet shared by all pages.
 //
 //go:embed review.css
 var Style string
 
-// Document is a review, and where it comes from.
+// Document is an outage review together with the information needed to reproduce it.
 type Document struct {
 	*outage.Review
-	Designs  []*scenario.Topology // in the order of the review
-	Question string               // "": a general one
-	Command  string               // that gives the same numbers
-	Version  string               // of ksim
-	Digest   string               // SHA-256 of what that command prints with -o json
+	Designs  []*scenario.Topology // the compared topologies, in the same order as in the review
+	Question string               // the question that the review answers; empty selects a generic one
+	Command  string               // the command that reproduces the numbers
+	Version  string               // the ksim version
+	Digest   string               // SHA-256 of the output of Command with -o json
 }
 
-// HTML writes the document as a page of its own.
+// HTML writes the document as a standalone HTML page.
 func (d *Document) HTML(w io.Writer) error { return d.fill(w, "alone") }
 
-// Article returns the document for a page that has the style sheets.
+// Article renders the document as an HTML fragment for a page that already includes the style sheets.
 func (d *Document) Article() (template.HTML, error) {
 	var text strings.Builder
 	err := d.fill(&text, "article")
@@ -58,7 +58,7 @@ func (d *Document) Article() (template.HTML, error) {
 }
 
 func (d *Document) fill(w io.Writer, name string) error {
-	var cited []string // commands, in the order in which the document first refers to them
+	var cited []string // commands, in the order in which the document first cites them
 	functions := template.FuncMap{"question": question, "choice": choiceOf, "minutes": minutesChart, "times": timesChart,
 		"main": (*outage.Review).Main, "deciding": deciding, "what": outage.Promise.What,
 		"sheet": func() template.CSS { return template.CSS(Style) }, "cited": func() []string { return cited },
@@ -78,7 +78,7 @@ func (d *Document) fill(w io.Writer, name string) error {
 	return pages.Fill(w, markup+`{{template "`+name+`" .}}`, functions, d)
 }
 
-// named returns a sentence in which the names of the topologies stand out, since many of them are ordinary words.
+// highlightNames returns the sentence as HTML with topology names highlighted, since many of them are ordinary words.
 func (d *Document) named(sentence string) template.HTML {
 	var names []string
 	for _, t := range d.Topologies {
@@ -96,19 +96,20 @@ func question(d *Document) string {
 	return cmp.Or(d.Question, "Which of these topologies should we run?")
 }
 
-// deciding returns the promises that get a closer look: writes, and those in which a topology is behind.
+// decisiveSLOs returns the SLOs that the document shows in detail: API writes, and any SLO for which one topology is
+// clearly worse than another.
 func deciding(r *outage.Review) []outage.Promise {
 	return slices.DeleteFunc(r.Main(), func(p outage.Promise) bool {
 		return p != outage.Write && !slices.Contains(r.Sensitivity[0].Behind[p], true)
 	})
 }
 
-// choice describes a topology.
+// topologySummary describes one compared topology for the HTML template.
 type choice struct {
 	*scenario.Topology
-	Zones    [][]string // the name of each, and its machines
+	Zones    [][]string // one list per zone: the zone's name followed by its machines
 	Settings []string
-	File     bool // a file describes it
+	File     bool // true if the topology was loaded from a file
 }
 
 func choiceOf(t *scenario.Topology) choice {
@@ -155,7 +156,7 @@ func choiceOf(t *scenario.Topology) choice {
 	return c
 }
 
-// chart has ranges on one axis. Places on it are in percent of its length.
+// chart shows ranges along a single axis. Positions are percentages of the axis length.
 type chart struct {
 	Ticks []tick
 	Bars  []bar
@@ -168,16 +169,17 @@ type tick struct {
 
 type bar struct {
 	Name, Note  string
-	Text        string     // its numbers
-	Dot         float64    // the usual value
-	Thick, Thin [2]float64 // from, and length
+	Text        string     // the bar's values, formatted for display
+	Dot         float64    // position of the typical value
+	Thick, Thin [2]float64 // start position and length of the thick and the thin range
 }
 
-// newChart returns a chart whose axis reaches at least from 0 to most, and a function that gives the place of a range.
+// newChart returns a chart whose axis covers at least 0 to most, and a function that converts a range to a position and
+// length on that axis.
 func newChart(most float64, write func(float64) string) (*chart, func(low, high float64) [2]float64) {
 	most = max(most, 0.001)
 	step := math.Pow(10, math.Floor(math.Log10(most/4)))
-	for _, factor := range []float64{2, 2.5, 2} { // steps of 1, 2, 5 or 10
+	for _, factor := range []float64{2, 2.5, 2} { // yields a tick step of 1, 2, 5 or 10 times a power of ten
 		if most/step > 4 {
 			step *= factor
 		}
@@ -191,7 +193,8 @@ func newChart(most float64, write func(float64) string) (*chart, func(low, high 
 	return c, func(low, high float64) [2]float64 { return [2]float64{place(low), place(high - low)} }
 }
 
-// minutesChart shows the minutes a year, with the range of chance and the range of half to twice as many failures.
+// downtimeChart charts the annual downtime for SLO p, with its confidence interval and the range from halved to doubled
+// failure rates.
 func minutesChart(r *outage.Review, p outage.Promise) *chart {
 	low, high := r.Sensitivity[outage.Halved].Minutes[p], r.Sensitivity[outage.Doubled].Minutes[p]
 	most := slices.Max(high)
@@ -207,7 +210,7 @@ func minutesChart(r *outage.Review, p outage.Promise) *chart {
 	return c
 }
 
-// timesChart shows the times of writes in each healthy cluster.
+// latencyChart charts the write latency of each healthy cluster.
 func timesChart(r *outage.Review) *chart {
 	most := 0.0
 	for _, t := range r.Topologies {

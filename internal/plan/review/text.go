@@ -15,7 +15,7 @@ import (
 //go:embed review.txt
 var text string
 
-// Text writes the answer, the tables, the conclusions, and the assumptions behind them.
+// Text writes the review as plain text: the answer, the tables, the conclusions and the underlying assumptions.
 func (d *Document) Text(page layout.Page) error {
 	page.Say("%s", d.Answer.Verdict)
 	for _, f := range d.Answer.Findings {
@@ -45,7 +45,8 @@ func (d *Document) Text(page layout.Page) error {
 	return page.Fill(text, words(), d)
 }
 
-// when names a state of the cluster, and says how many requests fail in it.
+// describeState names the cluster state of a latency result, and adds the percentage of failed requests if it is at
+// least 1%.
 func when(t outage.Times) string {
 	if share := max(t.Write.Failed, t.Read.Failed); share >= 0.01 {
 		return fmt.Sprintf("%s (%s %% fail)", t.When, outage.Digits(100*share))
@@ -53,7 +54,7 @@ func when(t outage.Times) string {
 	return t.When
 }
 
-// percentiles returns those of writes, and then those of reads.
+// formatPercentiles returns the formatted p50, p90 and p99 latency of writes, followed by those of reads.
 func percentiles(t outage.Times) (all []string) {
 	for _, seconds := range []float64{t.Write.P50, t.Write.P90, t.Write.P99, t.Read.P50, t.Read.P90, t.Read.P99} {
 		all = append(all, outage.Latency(seconds))
@@ -61,7 +62,7 @@ func percentiles(t outage.Times) (all []string) {
 	return all
 }
 
-// crossing is a published limit, and the topologies that exceed it by the same amount.
+// exceededLimit is a published recommended limit, together with the topologies that exceed it by the same amount.
 type crossing struct {
 	runner.Crossing
 	Names []string
@@ -80,23 +81,23 @@ func crossings(d *Document) (all []crossing) {
 	return all
 }
 
-// words are the functions of both templates.
+// templateFuncs returns the functions shared by the text and HTML templates.
 func words() map[string]any {
 	return map[string]any{"losses": lossesOf, "notable": (*outage.Result).Notable, "crossings": crossings,
 		"when": when, "percentiles": percentiles, "digits": outage.Digits, "join": strings.Join, "whole": layout.Whole,
 		"often": (*outage.Restored).Often, "length": outage.Length}
 }
 
-// loss is what a topology loses of a promise, or of several that lose the same.
+// downtimeRow is one row of a topology's downtime table. SLOs with identical results share a row.
 type loss struct {
-	Lost    string // API writes, API reads
-	Minutes string // a year
-	Longest string // outage
-	Failed  string // the parts that cause it, in their order
-	Stopped string // the smallest sets of parts that stop it until they are repaired
+	Lost    string // the SLO names, such as "API writes, API reads"
+	Minutes string // minutes of downtime per year
+	Longest string // length of the longest outage
+	Failed  string // the units that cause the longest outage, in order of failure
+	Stopped string // the smallest sets of failed units that violate the SLO until they are repaired
 }
 
-// lossesOf returns what a topology loses.
+// downtimeRows returns the rows of a topology's downtime table.
 func lossesOf(r *outage.Result) (all []loss) {
 	for _, p := range outage.Promises() {
 		sum := r.Promises[p]
@@ -108,7 +109,7 @@ func lossesOf(r *outage.Result) (all []loss) {
 			failed = append(failed, outage.Spoken(name))
 		}
 		stopped := outage.Sets(sum.Minimal)
-		if stopped == "" && strings.HasPrefix(sum.Worst.Outage, "until ") { // the minimal sets leave out common causes
+		if stopped == "" && strings.HasPrefix(sum.Worst.Outage, "until ") { // minimal cut sets exclude common-cause failures
 			stopped = strings.Join(failed, " and ") + " at once"
 		}
 		one := loss{p.What(), sum.MinutesPerYear.Range(), sum.Worst.Outage, strings.Join(failed, ", then "),

@@ -13,7 +13,7 @@ import (
 	"ksim/sim/api"
 )
 
-// absent says of each workload which of its pods do not serve, and why.
+// missingPods returns, for each workload, the pods that are not serving and the reason for each.
 func (t *tally) absent() map[string][]Absent {
 	list, seen := map[string][]Absent{}, map[string]bool{}
 	for _, obj := range t.world.Objects(api.Pods) {
@@ -35,7 +35,8 @@ func (t *tally) absent() map[string][]Absent {
 	return list
 }
 
-// notReady returns the pods that are Ready in the real cluster and not in the copy, where nothing has happened yet.
+// unexpectedlyNotReady returns the pods that are Ready in the real cluster but not in its simulated copy, before any
+// disruption.
 func (t *tally) notReady(d *dump.Dump) (list []Absent) {
 	for _, obj := range t.world.Objects(api.Pods) {
 		if pod := obj.(*corev1.Pod); d.WasReady(pod) && !serves(pod) {
@@ -45,7 +46,7 @@ func (t *tally) notReady(d *dump.Dump) (list []Absent) {
 	return list
 }
 
-// why says why a pod does not serve; "": another one takes its place.
+// whyNotServing explains why a pod is not serving. It returns "" if the pod is being replaced by another.
 func (t *tally) why(pod *corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
@@ -72,7 +73,7 @@ func (t *tally) why(pod *corev1.Pod) string {
 	return "on " + node + ", not ready yet"
 }
 
-// whyNotEvicted says why a pod is still bound to its lost node.
+// whyNotEvicted explains why a pod is still bound to its lost node.
 func (t *tally) whyNotEvicted(pod *corev1.Pod) string {
 	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
 	tolerates := api.Tolerating(pod.Spec.Tolerations, taint)
@@ -88,10 +89,12 @@ func (t *tally) whyNotEvicted(pod *corev1.Pod) string {
 	return "no pods are evicted while most nodes of the cluster are lost"
 }
 
-// usualToleration is how many seconds pods stay on a lost node unless they say otherwise (DefaultTolerationSeconds).
+// defaultTolerationSeconds is how long a pod stays on a lost node by default, as set by the DefaultTolerationSeconds
+// admission plugin.
 const usualToleration = 300
 
-// unreplaced says why nothing replaces a pod without a workload. operator: that of dump.OperatorOf.
+// whyNotReplaced explains why a pod that belongs to no workload is not replaced. operator is the result of
+// dump.OperatorOf for the pod.
 func unreplaced(operator string) string {
 	if operator != "" {
 		return "an operator would replace it, and none runs in the copy"
@@ -99,7 +102,8 @@ func unreplaced(operator string) string {
 	return "it belongs to no workload, so nothing replaces it"
 }
 
-// blocked returns the pods that a drain has left on a node, with the budgets that keep them there.
+// blockedEvictions returns the pods that a drain left on a node, each with the PodDisruptionBudget that blocks its
+// eviction.
 func (t *tally) blocked(node string) []Blocked {
 	list := []Blocked{}
 	name := strings.TrimPrefix(node, "node/")
@@ -121,7 +125,7 @@ func (t *tally) blocked(node string) []Blocked {
 	return list
 }
 
-// wants says why a budget allows no eviction.
+// whyPDBBlocks explains why a PodDisruptionBudget allows no eviction.
 func wants(budget *policyv1.PodDisruptionBudget) string {
 	desired, healthy := budget.Status.DesiredHealthy, budget.Status.CurrentHealthy
 	if healthy < desired {

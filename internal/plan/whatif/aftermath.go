@@ -19,29 +19,30 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// aftermath is what one run shows of the capacity: which pods do not run when the cluster has settled, and why.
+// capacityResult holds the capacity findings of one run: which pods are not running once the cluster has settled, and
+// why.
 type aftermath struct {
 	Capacity
 	*scene
-	unmet   fwk.Resource // the requests of the pods that are stuck
-	lacking []newNode    // that would take the pods without room
+	unmet   fwk.Resource // total resource requests of the pods that are stuck
+	lacking []newNode    // additional nodes that would accommodate the pods that do not fit
 }
 
-// scene is a run, with the cluster as it was before the loss.
+// lossRun is a simulated loss of nodes, together with a snapshot of the cluster taken before the loss.
 type scene struct {
 	*tally
 	dump     *dump.Dump
 	event    Event
-	extra    []newNode // that the search has added
+	extra    []newNode // nodes that the capacity search added for this run
 	features *fwk.Features
 	nodes    []*corev1.Node
 	pods     []*corev1.Pod
 	was      map[types.UID]*corev1.Pod
-	refused  map[types.UID]int  // how many pods each ReplicaSet could not create
-	tight    map[types.UID]bool // budgets that allowed no eviction
+	refused  map[types.UID]int  // number of pods that each ReplicaSet had failed to create before the loss
+	tight    map[types.UID]bool // whether each PodDisruptionBudget already allowed no eviction before the loss
 }
 
-// newAftermath notes the state of a run before the loss.
+// newCapacityResult takes a snapshot of the cluster before the loss and returns an empty result.
 func newAftermath(t *tally, d *dump.Dump, e Event) *aftermath {
 	s := &scene{tally: t, dump: d, event: e, features: fwk.FeaturesOf(d.Release()), pods: t.livePods(),
 		nodes: objects[*corev1.Node](t, api.Nodes), was: map[types.UID]*corev1.Pod{}, refused: map[types.UID]int{},
@@ -66,23 +67,23 @@ func objects[T api.Object](t *tally, resource *api.Resource) (all []T) {
 	return all
 }
 
-// livePods returns the pods that have not ended.
+// livePods returns the pods that are not in a terminal phase.
 func (t *tally) livePods() []*corev1.Pod {
 	return slices.DeleteFunc(objects[*corev1.Pod](t, api.Pods), func(pod *corev1.Pod) bool {
 		return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 	})
 }
 
-// ownedBy reports whether the controller of a pod is of one of these kinds.
+// ownedBy reports whether the pod's controller has one of the given kinds.
 func ownedBy(pod *corev1.Pod, kinds ...string) bool {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	return owner != nil && slices.Contains(kinds, owner.Kind)
 }
 
-// ofItsNode reports whether a pod comes and goes with its node.
+// isPerNodePod reports whether a pod is a DaemonSet or mirror pod, which exists only as long as its node does.
 func ofItsNode(pod *corev1.Pod) bool { return ownedBy(pod, "DaemonSet", "Node") }
 
-// notCreated returns how many pods the API server does not let a ReplicaSet create, and its answer.
+// rejectedReplicas returns how many pods of a ReplicaSet the API server refuses to create, and the error message.
 func notCreated(set *appsv1.ReplicaSet) (int, string) {
 	for _, c := range set.Status.Conditions {
 		if c.Type == appsv1.ReplicaSetReplicaFailure && c.Status == corev1.ConditionTrue && set.Spec.Replicas != nil {
@@ -92,18 +93,21 @@ func notCreated(set *appsv1.ReplicaSet) (int, string) {
 	return 0, ""
 }
 
-// longestToleration is how long a pod may stay on a lost node for its replacement to count. chosen: twice the default.
+// maxTolerationSeconds is the longest toleration for which the analysis still waits for a pod on a lost node to be
+// replaced. A heuristic: twice the default.
 const longestToleration = 2 * usualToleration
 
-// settlesWithin is how long a cluster may take to replace what it can. It taints one node of a zone in 10 s
-// (--node-eviction-rate), and a ReplicaSet that was refused waits up to 1000 s before it tries again.
+// maxSettleTime returns how long a cluster may take to replace pods after losing the given number of nodes. The node
+// controller taints one node per zone every 10s (--node-eviction-rate), and a ReplicaSet whose pods were rejected backs
+// off for up to 1000s.
 func settlesWithin(nodes int) time.Duration {
 	return time.Duration(10*nodes+longestToleration+1000) * time.Second
 }
 
-// settle plays on until all evictions are over and nothing has changed for a while. Then it counts the missing pods.
+// settle continues the simulation until all evictions have finished and nothing has changed for a while, then counts
+// the missing pods.
 func (a *aftermath) settle() error {
-	const quiet = 20 * time.Second // chosen: twice the scheduler's longest backoff
+	const quiet = 20 * time.Second // A heuristic: twice the scheduler's maximum backoff.
 	lost := 0
 	for _, node := range a.nodes {
 		if !a.up[node.Name] {
@@ -132,16 +136,16 @@ func (a *aftermath) settle() error {
 	return nil
 }
 
-// controlled reports whether the control plane can still replace pods.
+// canReplacePods reports whether the control plane is still able to replace pods.
 func (s *scene) controlled() bool {
 	return s.world.Etcd().Quorum && (s.dump.Managed() || slices.ContainsFunc(s.dump.Masters(), func(name string) bool {
 		return s.up[strings.TrimPrefix(name, "control-plane/")]
 	}))
 }
 
-// unsettled counts the pods that may still change.
+// unsettledPods counts the pods whose state may still change.
 type unsettled struct {
-	coming            int // still to be evicted, to be created, or to take the place of preempted ones
+	coming            int // pods that are yet to be evicted or created, or that are waiting for a preemption to finish
 	pending, starting int
 }
 
@@ -165,7 +169,8 @@ func (s *scene) unsettled() (n unsettled) {
 		}
 	}
 	for _, set := range objects[*appsv1.ReplicaSet](s.tally, api.ReplicaSets) {
-		// Terminating pods leave a quota when their grace period is over. Only count/pods counts them for ever.
+		// Terminating pods stop counting against a quota after their grace period. Only a count/pods quota counts them
+		// indefinitely.
 		if missing, why := notCreated(set); !strings.Contains(why, "requested: count/pods") {
 			n.coming += max(missing-s.refused[set.UID], 0)
 		}
@@ -173,8 +178,9 @@ func (s *scene) unsettled() (n unsettled) {
 	return n
 }
 
-// sumUp compares what the workloads requested before the loss with what the nodes that are left have. A node counts if
-// it is not cordoned and some workload may run on it. Pods on nodes that do not count stay there, and are left out.
+// sumResources compares the workloads' resource requests before the loss with the allocatable resources of the
+// surviving nodes. A node counts only if it is not cordoned and some workload can run on it. Pods on other surviving
+// nodes stay where they are and are excluded.
 func (a *aftermath) sumUp() {
 	var left, requested fwk.Resource
 	counts := map[string]bool{}
@@ -214,7 +220,7 @@ func (a *aftermath) sumUp() {
 	}
 }
 
-// tolerated reports whether a node has no taint, or the pod of some workload tolerates its taints.
+// isTolerated reports whether a node has no taints, or some workload pod tolerates all its taints.
 func (s *scene) tolerated(node *corev1.Node) bool {
 	lets := func(tolerations []corev1.Toleration) bool {
 		_, repels := fwk.FindUntoleratedTaint(node.Spec.Taints, tolerations)
@@ -225,7 +231,8 @@ func (s *scene) tolerated(node *corev1.Node) bool {
 	})
 }
 
-// note adds an obstacle to a list, or adds its pods to the entry with the same rule and workload.
+// addObstacle appends an obstacle to a list, or adds its pod count to the existing entry with the same rule and
+// workload.
 func note(all *[]Obstacle, o Obstacle) {
 	i := slices.IndexFunc(*all, func(is Obstacle) bool { return is.Rule == o.Rule && is.Workload == o.Workload })
 	if i < 0 {
@@ -235,7 +242,8 @@ func note(all *[]Obstacle, o Obstacle) {
 	}
 }
 
-// obstacle returns an Obstacle for one pod. Unlike the tally it names Jobs: their pods need room, too.
+// obstacle returns an Obstacle for a single pod. Unlike the workload counts, it includes Jobs, because their pods also
+// need capacity.
 func (s *scene) obstacle(pod *corev1.Pod, rule, why string) Obstacle {
 	name := s.workloadOf(pod)
 	if name == "" {
@@ -244,7 +252,7 @@ func (s *scene) obstacle(pod *corev1.Pod, rule, why string) Obstacle {
 	return Obstacle{Rule: rule, Workload: name, Pods: 1, Why: why}
 }
 
-// stuck counts a pod that more nodes do not help.
+// markStuck records a pod that would not run even with more nodes.
 func (a *aftermath) stuck(pod *corev1.Pod, rule, why string) {
 	a.count(&pod.Spec, a.obstacle(pod, rule, why))
 }
@@ -257,7 +265,8 @@ func (a *aftermath) count(pod *corev1.PodSpec, o Obstacle) {
 	note(&a.Obstacles, o)
 }
 
-// findMissing goes through the pods that do not run although they did before the loss, or that replace such pods.
+// findMissing classifies the pods that ran before the loss and no longer do, as well as their replacements that are not
+// running.
 func (a *aftermath) findMissing() {
 	var waiting, earlier, held []*corev1.Pod
 	now, controlled := map[types.UID]bool{}, a.controlled()
@@ -293,9 +302,9 @@ func (a *aftermath) findMissing() {
 		bare := metav1.GetControllerOfNoCopy(pod) == nil
 		switch node := pod.Spec.NodeName; {
 		case now[pod.UID] || node == "" || pod.DeletionTimestamp != nil || ofItsNode(pod) || ownedBy(pod, "Job"):
-		case a.up[node]: // nothing but preemption removes a pod from a healthy node here
+		case a.up[node]: // in these runs, only preemption removes a pod from a healthy node
 			a.Preempted++
-			if bare { // with enough room it would still run
+			if bare { // a preempted bare pod would still be running if there were enough capacity
 				waiting = append(waiting, pod)
 			}
 		case bare:
@@ -307,7 +316,7 @@ func (a *aftermath) findMissing() {
 	}
 }
 
-// findRefused counts the pods that the API server does not let ReplicaSets create.
+// findRejected counts the ReplicaSet pods that the API server refuses to create, for example because of a quota.
 func (a *aftermath) findRefused() {
 	for _, set := range objects[*appsv1.ReplicaSet](a.tally, api.ReplicaSets) {
 		missing, why := notCreated(set)
@@ -324,7 +333,7 @@ func (a *aftermath) findRefused() {
 	}
 }
 
-// findBudgets lists the budgets that keep running pods on their nodes.
+// findBlockingPDBs lists the PodDisruptionBudgets that have healthy pods and allow no eviction.
 func (a *aftermath) findBudgets() {
 	for _, b := range objects[*policyv1.PodDisruptionBudget](a.tally, api.PodDisruptionBudgets) {
 		if b.Status.DisruptionsAllowed == 0 && b.Status.CurrentHealthy > 0 {

@@ -11,63 +11,65 @@ import (
 	"ksim/internal/scenario/dump"
 )
 
-// Capacity says whether the nodes that are left after a loss are enough, and what would be.
+// Capacity reports whether the nodes that survive a loss can run all pods and, if not, how many more nodes are needed.
 type Capacity struct {
-	Fits      bool       `json:"fits"` // every lost pod runs again, without more nodes
-	CPU       Amount     `json:"cpu"`  // in cores
+	Fits      bool       `json:"fits"` // true if every lost pod runs again without additional nodes
+	CPU       Amount     `json:"cpu"`  // measured in cores
 	Memory    Amount     `json:"memory"`
 	Pods      Amount     `json:"pods"`
-	Extended  []Amount   `json:"extended"`  // such as GPUs, if pods request them
-	Preempted int        `json:"preempted"` // pods on other nodes that had to give way
-	NoRoom    int        `json:"noRoom"`    // pods that only more nodes would let run
-	Waiting   []Obstacle `json:"waiting"`   // which these are, and what the nodes that are left lack
+	Extended  []Amount   `json:"extended"`  // extended resources, such as GPUs, that pods request
+	Preempted int        `json:"preempted"` // number of pods preempted from surviving nodes
+	NoRoom    int        `json:"noRoom"`    // number of pods that can run only if nodes are added
+	Waiting   []Obstacle `json:"waiting"`   // the pods counted in NoRoom, and what the surviving nodes lack for them
 	MoreNodes int        `json:"moreNodes"`
 	Add       []Addition `json:"add"`
-	// Least is true if runs have shown that these nodes are enough, and that one fewer of any pool is not.
+	// IsMinimal is true if simulation confirmed that the nodes in Add are sufficient, and that one node fewer in any pool
+	// is not.
 	Least     bool       `json:"least"`
-	Stuck     int        `json:"stuck"` // pods that do not run even with these nodes
+	Stuck     int        `json:"stuck"` // number of pods that do not run even with the added nodes
 	Obstacles []Obstacle `json:"obstacles"`
-	Budgets   []Budget   `json:"budgets"`       // that allow no drain even with these nodes
-	Pending   int        `json:"pendingBefore"` // pods that had no node before the loss, and do not count
-	Settled   float64    `json:"settled"`       // seconds after the loss at which all this was counted
-	Runs      int        `json:"runs"`          // with more nodes
-	Run       string     `json:"run"`           // the command that shows it, with these nodes
+	Budgets   []Budget   `json:"budgets"`       // PodDisruptionBudgets that block drains even with the added nodes
+	Pending   int        `json:"pendingBefore"` // number of pods that were already unscheduled before the loss; they are ignored
+	Settled   float64    `json:"settled"`       // seconds after the loss at which the cluster had settled and these figures were taken
+	Runs      int        `json:"runs"`          // number of additional runs with added nodes
+	Run       string     `json:"run"`           // the command that reproduces the loss with the added nodes
 }
 
-// Amount is what workloads request of a resource, and what the nodes that are left have for them. Both are without the
-// pods of DaemonSets. Memory is in GiB.
+// ResourceUsage compares the workloads' requests for one resource with what the surviving nodes can offer them. Both
+// figures exclude DaemonSet pods. Memory is in GiB.
 type Amount struct {
 	Name      string  `json:"name,omitempty"`
 	Requested float64 `json:"requested"`
 	Left      float64 `json:"left"`
-	Stuck     float64 `json:"stuck"` // of Requested, by the pods that more nodes do not help
+	Stuck     float64 `json:"stuck"` // the portion of Requested that belongs to pods that would not run even with more nodes
 }
 
-// Addition is a number of new nodes.
+// NodeAddition describes a number of new nodes, all copies of one existing node, in one zone.
 type Addition struct {
 	Nodes  int    `json:"nodes"`
 	CopyOf string `json:"copyOf"`
-	Pool   string `json:"pool"` // "": the labels do not say
+	Pool   string `json:"pool"` // the node pool; empty if the node labels do not identify one
 	Zone   string `json:"zone"`
 }
 
-// Obstacle is why pods of a workload do not run.
+// Obstacle explains why some pods of a workload are not running.
 type Obstacle struct {
-	Rule     string `json:"rule"` // spread, anti-affinity, volume, quota ...
+	Rule     string `json:"rule"` // the constraint involved, such as "spread", "anti-affinity", "volume" or "quota"
 	Workload string `json:"workload"`
 	Pods     int    `json:"pods"`
 	Why      string `json:"why"`
-	Claim    string `json:"claim,omitempty"` // of the first pod, if a volume is in the way
+	Claim    string `json:"claim,omitempty"` // the first pod's PersistentVolumeClaim, if a volume is the obstacle
 }
 
-// Budget is a PodDisruptionBudget that allows no eviction.
+// BlockingPDB is a PodDisruptionBudget that allows no eviction.
 type Budget struct {
 	Name   string `json:"name"`
 	Why    string `json:"why"`
-	Before bool   `json:"before"` // it allowed none before the loss either
+	Before bool   `json:"before"` // true if the PDB already allowed no eviction before the loss
 }
 
-// Added returns the nodes as dump.With takes them, after those that the cluster was given before.
+// FormatAdditions formats node additions as a value for the scenario parameter "add". before holds earlier additions,
+// which are listed first.
 func Added(before string, all []Addition) string {
 	words := strings.Fields(before)
 	for _, a := range all {
@@ -76,10 +78,10 @@ func Added(before string, all []Addition) string {
 	return strings.Join(words, ",")
 }
 
-// Decisive returns the losses that decide how many nodes a cluster needs: its zones, or, if it has fewer than two, the
-// fullest node of each pool.
+// DecisiveLosses returns the losses that determine how many nodes a cluster needs: each of its zones or, if it has
+// fewer than two, the fullest node of each pool.
 func Decisive(d *dump.Dump) []string {
-	const mostPools = 5 // chosen: the table stays short
+	const mostPools = 5 // A heuristic: keeps the report's table short.
 	if zones := d.Zones(); len(zones) > 1 {
 		return zones
 	}
@@ -87,8 +89,8 @@ func Decisive(d *dump.Dump) []string {
 	return nodes[:min(len(nodes), mostPools)]
 }
 
-// Measure is Play for a loss, and also finds out its Capacity. If pods find no room, it plays the loss again with more
-// nodes, until it knows how many are enough.
+// MeasureCapacity simulates a loss like Simulate and also fills in Case.Capacity. If some pods do not fit, it repeats
+// the simulation with more nodes until it finds how many are enough.
 func Measure(d *dump.Dump, e Event, look time.Duration, progress func(time.Duration) bool) (*Case, error) {
 	s := &search{dump: d, event: e, look: look, progress: progress, played: map[string]*aftermath{}}
 	c, first, err := s.play(nil)
@@ -119,19 +121,20 @@ func Measure(d *dump.Dump, e Event, look time.Duration, progress func(time.Durat
 	return c, nil
 }
 
-// search plays one loss with different sets of new nodes.
+// capacitySearch simulates one loss repeatedly with different sets of added nodes.
 type search struct {
 	dump     *dump.Dump
 	event    Event
 	look     time.Duration
 	progress func(time.Duration) bool
-	played   map[string]*aftermath // by the nodes that were added
+	played   map[string]*aftermath // keyed by the formatted list of added nodes
 }
 
-// mostRuns is how many runs a search may take. chosen: several times what a cluster with a few pools needs.
+// maxSearchRuns limits the number of runs in a capacity search. A heuristic: several times what a cluster with a few
+// node pools needs.
 const mostRuns = 30
 
-// play runs the loss with more nodes, until the cluster has settled.
+// simulate runs the loss with the given additional nodes until the cluster has settled.
 func (s *search) play(nodes []newNode) (*Case, *aftermath, error) {
 	e := s.event
 	e.Add = Added(e.Add, additions(nodes))
@@ -146,11 +149,12 @@ func (s *search) play(nodes []newNode) (*Case, *aftermath, error) {
 	if err == nil {
 		err = a.settle()
 	}
-	a.scene = nil // the run is not kept in memory
+	a.scene = nil // release the simulation so that it can be garbage collected
 	return c, a, err
 }
 
-// lacking returns the nodes that pods still wait for after a run with these.
+// neededNodes returns the further nodes that pending pods need after the loss is simulated with the given additional
+// nodes.
 func (s *search) lacking(nodes []newNode) ([]newNode, error) {
 	key := Added("", additions(nodes))
 	if s.played[key] == nil {
@@ -163,8 +167,8 @@ func (s *search) lacking(nodes []newNode) ([]newNode, error) {
 	return s.played[key].lacking, nil
 }
 
-// fewest adds the nodes that pods wait for until none waits, and then takes away as many as it can. least is false if
-// it has run out of runs.
+// findMinimalNodes adds nodes until no pod lacks capacity, then removes as many as possible. least is false if the
+// search hit maxSearchRuns.
 func (s *search) fewest() (nodes []newNode, least bool, err error) {
 	for {
 		more, err := s.lacking(nodes)
@@ -176,7 +180,7 @@ func (s *search) fewest() (nodes []newNode, least bool, err error) {
 		}
 		nodes = append(nodes, more...)
 	}
-	for before := 0; before != len(nodes); { // when one group has shrunk, the pods of the others are placed differently
+	for before := 0; before != len(nodes); { // repeat until stable, because shrinking one group changes pod placement in the others
 		before = len(nodes)
 		var groups []string
 		for _, n := range nodes {
@@ -191,8 +195,8 @@ func (s *search) fewest() (nodes []newNode, least bool, err error) {
 	return nodes, true, nil
 }
 
-// shrink takes away as many nodes of a group as can be spared. Mostly that is none or one, so the steps start small and
-// double until a run fails.
+// shrink removes as many nodes of a group as can be spared. Usually that is zero or one, so the step size starts at one
+// and doubles until a run fails.
 func (s *search) shrink(nodes []newNode, group string) ([]newNode, error) {
 	others := slices.DeleteFunc(slices.Clone(nodes), func(n newNode) bool { return n.group == group })
 	own := slices.DeleteFunc(slices.Clone(nodes), func(n newNode) bool { return n.group != group })
@@ -212,7 +216,7 @@ func (s *search) shrink(nodes []newNode, group string) ([]newNode, error) {
 	return slices.Concat(others, own[:enough]), nil
 }
 
-// additions counts the nodes of each kind.
+// groupAdditions groups new nodes by template node and zone, and counts each group.
 func additions(nodes []newNode) []Addition {
 	all := []Addition{}
 	for _, n := range nodes {

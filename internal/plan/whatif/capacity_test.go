@@ -14,12 +14,12 @@ import (
 	"ksim/internal/thorough"
 )
 
-// objects is the text of a dump. The first letter of a node's name is its zone.
+// dumpBuilder builds the YAML of a cluster dump. The first letter of a node's name is its zone.
 type objects struct{ strings.Builder }
 
 func (o *objects) add(format string, args ...any) { fmt.Fprintf(o, "---\n"+format+"\n", args...) }
 
-// nodes adds nodes with 4 CPUs.
+// nodes adds the named nodes to the dump, each with 4 CPUs.
 func (o *objects) nodes(names, resources, spec string) {
 	for _, name := range strings.Fields(names) {
 		o.add(`{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s, labels: {kubernetes.io/hostname: %[1]s,
@@ -29,7 +29,7 @@ func (o *objects) nodes(names, resources, spec string) {
 	}
 }
 
-// pods adds a workload with a pod on each of the nodes; kind "": pods without a controller.
+// pods adds a workload with one pod on each listed node. An empty kind adds pods without a controller.
 func (o *objects) pods(kind, app, nodes, resources, spec string) {
 	owner := fmt.Sprintf("{apiVersion: apps/v1, kind: %s, name: %s, uid: %[2]s, controller: true}", kind, app)
 	if kind == "" {
@@ -56,7 +56,8 @@ func (o *objects) read(t *testing.T) *dump.Dump {
 	return d
 }
 
-// loseA looks on for only a minute: the capacity is counted after the evictions all the same.
+// loseZoneA measures the capacity after losing zone a. It observes for only a minute, but capacity is still measured
+// after the evictions have finished.
 func (o *objects) loseA(t *testing.T) *whatif.Capacity {
 	t.Helper()
 	c, err := whatif.Measure(o.read(t), whatif.Event{Set: "lose", To: "zone/a"}, time.Minute, nil)
@@ -64,8 +65,9 @@ func (o *objects) loseA(t *testing.T) *whatif.Capacity {
 	return c.Capacity
 }
 
-// TestRoomInSmallPieces: after its DaemonSet a node has 3 CPUs, and takes one pod of 2. So each of the two lost pods
-// needs a new node, although the totals would do, and although the DaemonSet is known only by its pods.
+// TestFragmentedCapacityNeedsNewNodes uses nodes that have 3 CPUs left after their DaemonSet pod and so fit one 2-CPU
+// pod each. Both lost pods need a new node, even though total capacity would suffice and the dump contains only the
+// DaemonSet's pods, not the DaemonSet.
 func TestRoomInSmallPieces(t *testing.T) {
 	var o objects
 	o.nodes("a1 a2 b1 b2 c1 c2", "", "")
@@ -80,14 +82,14 @@ func TestRoomInSmallPieces(t *testing.T) {
 	assert.Equal(t, 2, k.MoreNodes)
 	assert.True(t, k.Least)
 	assert.False(t, k.Fits)
-	for add, enough := range map[string]bool{whatif.Added("", k.Add): true, "b1": false} { // any order: each alone
+	for add, enough := range map[string]bool{whatif.Added("", k.Add): true, "b1": false} { // any order: each test case is independent
 		c, err := whatif.Play(o.read(t), whatif.Event{Set: "lose", To: "zone/a", Add: add}, 10*time.Minute, nil)
 		require.NoError(t, err)
 		assert.Equal(t, enough, c.Workloads[0].Recovers, add)
 	}
 }
 
-// TestEnoughRoomTakesNoFurtherRun: the lost pod fits beside the other one.
+// TestSufficientCapacityNeedsNoExtraRuns covers a lost pod that fits on the surviving node.
 func TestEnoughRoomTakesNoFurtherRun(t *testing.T) {
 	var o objects
 	o.nodes("a1 b1", "", "")
@@ -97,8 +99,8 @@ func TestEnoughRoomTakesNoFurtherRun(t *testing.T) {
 	assert.Zero(t, k.MoreNodes+k.Runs)
 }
 
-// TestPoolsAndPreemption: the only GPU is in the lost zone, so its pool is copied to the other one. The important pod
-// preempts one that nothing replaces; one more ordinary node saves that.
+// TestPoolsAndPreemption checks that a GPU pool whose only node is in the lost zone is copied to the surviving zone. A
+// high-priority pod also preempts a bare pod, which one more ordinary node prevents.
 func TestPoolsAndPreemption(t *testing.T) {
 	thorough.Skip(t)
 	var o objects
@@ -114,7 +116,8 @@ func TestPoolsAndPreemption(t *testing.T) {
 	assert.Empty(t, k.Obstacles)
 }
 
-// TestWhatMoreNodesDoNotCure: there is room for all, and each workload but "honor" has a rule that is in the way.
+// TestObstaclesThatMoreNodesCannotFix uses a cluster with enough capacity, in which every workload except "honor" is
+// blocked by some other constraint.
 func TestWhatMoreNodesDoNotCure(t *testing.T) {
 	const all, zone = "a1 b1 c1", "topology.kubernetes.io/zone"
 	var o objects
@@ -150,7 +153,7 @@ func TestWhatMoreNodesDoNotCure(t *testing.T) {
 		"apart, anti-affinity": zone, "pinned, node affinity": zone + "=a", "patient, not evicted": "never evicted",
 		"counted, quota": "exceeded quota: three", "db, StatefulSet": "Terminating", "db, volume": zone + "=a"}
 	assert.Len(t, found, len(want), found)
-	for key, why := range want { // any order: each alone
+	for key, why := range want { // any order: each obstacle is checked independently
 		assert.Contains(t, found[key], why, key)
 	}
 	assert.Equal(t, []whatif.Budget{{Name: "apart/two", Why: "2 of 2 healthy pods must stay"}}, k.Budgets)
@@ -159,7 +162,8 @@ func TestWhatMoreNodesDoNotCure(t *testing.T) {
 	assert.Zero(t, k.MoreNodes+k.Runs)
 }
 
-// TestDecisiveLosses: a cluster in one zone cannot outlast that zone, so its fullest nodes decide.
+// TestDecisiveLosses checks that a single-zone cluster is sized by the loss of its fullest nodes, since it cannot
+// survive the loss of its zone.
 func TestDecisiveLosses(t *testing.T) {
 	var o objects
 	o.nodes("a1 a2", "", "")

@@ -1,14 +1,15 @@
-// Package whatif finds out what happens to a real cluster when something in it is lost or drained, by running a copy of
-// the cluster once for each such thing.
+// Package whatif predicts what happens to a real cluster when part of it is lost or drained, by simulating a copy of
+// the cluster once for each disruption.
 //
-// A Case is one of them: which workloads fall below the number of pods that they want and for how long, which pods find
-// no place, which budgets hold a drain up. It is the answer of the run that its command shows. Measure adds the
-// Capacity: what is left, how many more nodes would be enough, and what no number of nodes would cure.
+// A Case is the outcome of one disruption: which workloads drop below their desired replica count and for how long,
+// which pods cannot be scheduled, and which PodDisruptionBudgets block a drain. Each Case includes the command that
+// reproduces it. MeasureCapacity adds a Capacity: the remaining resources, how many more nodes would be enough, and the
+// problems that more nodes would not fix.
 //
-// It leaves out how the cluster is read (package dump), and who decides which runs go side by side.
+// Reading the cluster state is left to package dump, and running simulations in parallel is left to the caller.
 //
-// A pod counts while it is Ready, is not being deleted, and its machine has power: what the API still says of a dead
-// machine's pods helps no user. Start reading at Play.
+// A pod counts as serving while it is Ready, is not being deleted, and its machine is powered on; the stale status of a
+// dead machine's pods is ignored. Start reading at Simulate.
 package whatif
 
 import (
@@ -22,43 +23,43 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Case is something that happens to the cluster, and what comes of it.
+// Case is one simulated disruption of the cluster and its outcome.
 type Case struct {
-	Lost          string     `json:"lost,omitempty"`    // node/a, zone/b, control-plane/c
-	Drained       string     `json:"drained,omitempty"` // node/a
-	Workloads     []Workload `json:"workloads"`         // that had too few pods for a while, the worst first
+	Lost          string     `json:"lost,omitempty"`    // what was lost, such as node/a, zone/b or control-plane/c
+	Drained       string     `json:"drained,omitempty"` // the drained node, such as node/a
+	Workloads     []Workload `json:"workloads"`         // workloads that dropped below their desired replica count, worst first
 	BlockedDrains []Blocked  `json:"blockedDrains"`
-	NotReady      []Absent   `json:"notReady,omitempty"` // before it: pods that are Ready in the real cluster
-	Capacity      *Capacity  `json:"capacity,omitempty"` // only Measure finds it out
-	Run           string     `json:"run"`                // the command that shows it
+	NotReady      []Absent   `json:"notReady,omitempty"` // pods that are Ready in the real cluster but were not Ready in the copy before the disruption
+	Capacity      *Capacity  `json:"capacity,omitempty"` // set only by MeasureCapacity
+	Run           string     `json:"run"`                // the command that reproduces the case
 }
 
-// Workload is a workload that fell below the number of ready pods that it wants.
+// DegradedWorkload describes a workload that had fewer ready pods than desired.
 type Workload struct {
-	Name           string   `json:"name"` // deployment/shop/orders
+	Name           string   `json:"name"` // kind/namespace/name, such as deployment/shop/orders
 	Wanted         int      `json:"wanted"`
 	Lowest         int      `json:"lowest"`
-	Below          float64  `json:"below"` // seconds with fewer than wanted
-	Down           float64  `json:"down"`  // seconds with none
+	Below          float64  `json:"below"` // seconds with fewer ready pods than desired
+	Down           float64  `json:"down"`  // seconds with no ready pod
 	Recovers       bool     `json:"recovers"`
 	NotRescheduled []Absent `json:"notRescheduled"`
 }
 
-// Absent is a pod that is missing in the end.
+// MissingPod is a pod that is not serving, together with the reason.
 type Absent struct {
 	Pod string `json:"pod"`
 	Why string `json:"why"`
 }
 
-// Blocked is a pod that a drain could not evict.
+// BlockedEviction is a pod that a drain could not evict because of a PodDisruptionBudget.
 type Blocked struct {
 	Pod      string `json:"pod"`
-	Workload string `json:"workload"` // deployment/shop/orders
+	Workload string `json:"workload"` // kind/namespace/name, such as deployment/shop/orders
 	Budget   string `json:"budget"`
 	Why      string `json:"why"`
 }
 
-// Name says in a few words what happens in the case.
+// Name returns a short description of the case, such as "the drain of worker-1".
 func (c *Case) Name() string {
 	if c.Drained != "" {
 		return "the drain of " + strings.TrimPrefix(c.Drained, "node/")
@@ -69,17 +70,17 @@ func (c *Case) Name() string {
 	return c.Lost
 }
 
-// Event is what is to happen: Set is the parameter of scenarios.FromDump, lose or drain. Add is its parameter
-// add: nodes that the cluster is given beforehand.
+// Disruption describes what to simulate. Action is the scenario.FromDump parameter to set, "lose" or "drain", and
+// Target is its value. AddNodes is the value of the "add" parameter: nodes added to the cluster beforehand.
 type Event struct{ Set, To, Add string }
 
-// effort is how many nodes all runs may have together. chosen: a minute on two cores for clusters of up to 100 nodes, a
-// few minutes for larger ones.
+// nodeBudget limits the total number of simulated nodes across all runs. A heuristic: it takes about a minute on two
+// cores for clusters of up to 100 nodes, and a few minutes for larger ones.
 const effort = 20000
 
-// Events lists what can be lost or drained in a cluster: each node, each machine of the control plane, each zone, and
-// pairs of nodes that hold a whole workload. Of a large cluster it lists the nodes with most to lose; left is how many
-// others there are.
+// Disruptions lists what can be lost or drained in a cluster: each node, each control plane machine, each zone, and
+// pairs of nodes that host an entire workload. For a large cluster it lists only the nodes whose loss matters most;
+// left is the number of nodes omitted.
 func Events(d *dump.Dump) (all []Event, left int) {
 	nodes := d.Workers(max(20, effort/2/d.Nodes()))
 	for _, thing := range Decisive(d) {
@@ -98,8 +99,8 @@ func Events(d *dump.Dump) (all []Event, left int) {
 	return all, d.Nodes() - len(d.Masters()) - len(nodes)
 }
 
-// Play runs a copy of the cluster in which one thing happens, and looks on for a while. progress is that of
-// scenarios.Options. An error means that it could not be run.
+// Simulate applies a disruption to a copy of the cluster and observes it for the given duration. progress is passed on
+// as runner.Options.Progress. An error means that the simulation could not be run.
 func Play(d *dump.Dump, e Event, look time.Duration, progress func(time.Duration) bool) (*Case, error) {
 	t, err := e.begin(d, look, progress)
 	if err != nil {
@@ -109,18 +110,18 @@ func Play(d *dump.Dump, e Event, look time.Duration, progress func(time.Duration
 	return t.lookOn(d, e, look)
 }
 
-// begin runs a copy of the cluster up to the moment before the event. The run can go on for length after it.
+// prepare runs a copy of the cluster until just before the disruption. The run can continue for up to length afterward.
 func (e Event) begin(d *dump.Dump, length time.Duration, progress func(time.Duration) bool) (*tally, error) {
 	s, err := scenario.FromDump(d, nil, scenario.Param{Name: e.Set, Value: e.To},
 		scenario.Param{Name: "add", Value: e.Add}, scenario.Param{Name: "for", Value: length.String()})
 	if err != nil {
 		return nil, err
 	}
-	s.Expect = nil // they say less than what is measured here
+	s.Expect = nil // the scenario's expectations are redundant with this package's measurements
 	return begin(s, progress)
 }
 
-// lookOn plays the event, and counts the missing pods until look has passed.
+// observeDisruption runs the disruption and tracks missing pods until observeFor has elapsed.
 func (t *tally) lookOn(d *dump.Dump, e Event, look time.Duration) (*Case, error) {
 	r, c := t.run, &Case{BlockedDrains: []Blocked{}, NotReady: t.notReady(d)}
 	for !r.Ended() && r.Now() < scenario.LostAt+look {
@@ -143,8 +144,8 @@ func (t *tally) lookOn(d *dump.Dump, e Event, look time.Duration) (*Case, error)
 	return c, nil
 }
 
-// begin runs a copy of the cluster up to the moment before something happens, and counts its pods. The caller closes
-// the kernel of its run.
+// runUntilDisruption runs a scenario until just before its disruption and takes the initial pod counts. The caller must
+// close the run's kernel.
 func begin(s *scenario.Scenario, progress func(time.Duration) bool) (*tally, error) {
 	r, err := runner.NewRun(s, runner.Options{Quiet: true, Progress: progress})
 	if err != nil {
@@ -161,13 +162,14 @@ func begin(s *scenario.Scenario, progress func(time.Duration) bool) (*tally, err
 	return newTally(r), nil
 }
 
-// Sort puts the worst cases first: those that take the largest part of the workloads away for the longest time.
+// Sort orders cases from worst to best, by the fraction of each workload that was unavailable multiplied by the
+// duration.
 func Sort(cases []*Case) {
 	slices.SortStableFunc(cases, func(a, b *Case) int { return slices.Compare(b.weight(), a.weight()) })
 }
 
-// weight returns for how many seconds workloads were gone, half a workload counting half, and the same for pods that
-// belong to none.
+// severity returns two sort keys: the seconds of workload downtime, weighted by the fraction of replicas lost, and the
+// seconds of downtime of bare pods.
 func (c *Case) weight() []float64 {
 	gone, bare := 0.0, 0.0
 	for i := range c.Workloads {
@@ -180,7 +182,7 @@ func (c *Case) weight() []float64 {
 	return []float64{gone, bare}
 }
 
-// bare returns 1 for a pod that belongs to no workload, 0 for others.
+// barePodRank returns 1 for a pod that belongs to no workload and 0 otherwise, for use as a sort key.
 func (w *Workload) bare() int {
 	if strings.HasPrefix(w.Name, "pod/") {
 		return 1

@@ -12,38 +12,38 @@ import (
 	"ksim/internal/scenario/dump"
 )
 
-// Plan is an order in which each node is drained, upgraded and put back, and what happened when it was played.
+// Plan is an order in which to drain, upgrade and uncordon each node, together with the results of simulating it.
 type Plan struct {
 	Stages     []Stage    `json:"stages"`
-	First      []string   `json:"first"`      // commands before the first stage that a budget would block
-	Last       []string   `json:"last"`       // commands after all stages, which undo some of First
-	Took       float64    `json:"took"`       // seconds, of all stages
-	EtcdLeader string     `json:"etcdLeader"` // the machine that led etcd in the beginning
-	NeverSpare []string   `json:"neverSpare"` // workloads that have no pod to spare on any day
-	Workloads  []Workload `json:"workloads"`  // that had too few pods for a while, the worst first
-	Scenario   string     `json:"scenario"`   // that plays the plan
+	First      []string   `json:"first"`      // commands to run before the first stage that a PodDisruptionBudget would block
+	Last       []string   `json:"last"`       // commands to run after all stages, which undo temporary changes made by First
+	Took       float64    `json:"took"`       // total duration of all stages, in seconds
+	EtcdLeader string     `json:"etcdLeader"` // the machine that was the etcd leader at the start
+	NeverSpare []string   `json:"neverSpare"` // workloads that have no spare pod even without maintenance
+	Workloads  []Workload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
+	Scenario   string     `json:"scenario"`   // the YAML of the scenario that simulates the plan
 }
 
-// Stage is the part of a plan that takes one node.
+// Stage is the part of a maintenance plan that handles one node.
 type Stage struct {
 	Node    string     `json:"node"`
-	Budgets []string   `json:"budgets"` // that block the drain without Plan.First
-	Begins  float64    `json:"begins"`  // seconds after the beginning of the plan
-	Took    float64    `json:"took"`    // until the next may begin
+	Budgets []string   `json:"budgets"` // PodDisruptionBudgets that block the drain unless Plan.First is run
+	Begins  float64    `json:"begins"`  // start time, in seconds since the plan started
+	Took    float64    `json:"took"`    // seconds until the next stage may start
 	Failed  string     `json:"failed,omitempty"`
 	Exposed []Exposure `json:"exposed"`
 }
 
-// Exposure is a time in which a workload had no pod to spare: with one fewer it would have had none, or less than its
-// budget wants. For etcd it is a member, and its majority.
+// Exposure is an interval during which a workload had no spare pod: losing one more would have left it with none, or
+// with fewer than its PodDisruptionBudget requires. For etcd, losing one more member would have broken quorum.
 type Exposure struct {
 	Workload string  `json:"workload"`
-	From     float64 `json:"from"` // seconds after the beginning of the plan
+	From     float64 `json:"from"` // start of the interval, in seconds since the plan started
 	To       float64 `json:"to"`
 }
 
-// MaintenanceEvents lists the drains that a plan for the whole cluster is made of. Of a large cluster it lists the same
-// nodes as Events; left is how many others there are.
+// MaintenanceDrains lists the drains that make up a maintenance plan for the whole cluster. For a large cluster it
+// lists the same workers as Disruptions; left is the number of nodes omitted.
 func MaintenanceEvents(d *dump.Dump) (all []Event, left int) {
 	for _, master := range d.Masters() {
 		all = append(all, Event{Set: "drain", To: strings.Replace(master, "control-plane/", "node/", 1)})
@@ -57,7 +57,8 @@ func MaintenanceEvents(d *dump.Dump) (all []Event, left int) {
 	return all, left
 }
 
-// Maintain makes a plan for the nodes that were drained in cases, and plays it. Each node is off for a while.
+// PlanMaintenance builds a maintenance plan for the nodes drained in cases, and simulates it. off is how long each node
+// stays powered off.
 func Maintain(d *dump.Dump, cases []*Case, off time.Duration, progress func(time.Duration) bool) (*Plan, error) {
 	s, err := scenario.FromDump(d, nil)
 	if err != nil {
@@ -94,8 +95,9 @@ func Maintain(d *dump.Dump, cases []*Case, off time.Duration, progress func(time
 	return p, nil
 }
 
-// order puts the control plane nodes first, the leader of etcd as the last of them, and nodes whose drain a budget
-// blocks at the end. Of the others those come one after the other that share the fewest workloads.
+// orderStages puts the control plane nodes first, with the etcd leader last among them, and puts nodes whose drain is
+// blocked by a PodDisruptionBudget at the end. The remaining nodes are ordered so that consecutive ones share as few
+// workloads as possible.
 func order(d *dump.Dump, cases []*Case, leader string) []Stage {
 	var first, free, held []*Case
 	masters := d.Masters()
@@ -132,7 +134,7 @@ func order(d *dump.Dump, cases []*Case, leader string) []Stage {
 	return stages
 }
 
-// leads returns 1 if the drained node runs the leader of etcd, 0 if not.
+// leaderRank returns 1 if the drained node runs the etcd leader and 0 otherwise, for use as a sort key.
 func leads(c *Case, leader string) int {
 	if c.Drained == "node/"+leader {
 		return 1
@@ -140,7 +142,7 @@ func leads(c *Case, leader string) int {
 	return 0
 }
 
-// shared returns how many workloads lose pods in both cases.
+// countSharedWorkloads returns the number of workloads that lose pods in both cases.
 func shared(a, b *Case) (n int) {
 	for _, w := range a.Workloads {
 		if slices.ContainsFunc(b.Workloads, func(other Workload) bool { return other.Name == w.Name }) {
@@ -150,9 +152,10 @@ func shared(a, b *Case) (n int) {
 	return n
 }
 
-// unblock returns the commands that let the blocked drains end, and those that undo them. If there are other workers,
-// the blocked nodes take no new pods, and a Deployment starts its pods elsewhere before the old ones go. Otherwise, and
-// for a StatefulSet, there is one more pod for the time of the drains.
+// unblockCommands returns the commands that let blocked drains finish, and the commands that undo them. If other
+// workers exist, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
+// before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the
+// drains.
 func unblock(d *dump.Dump, cases []*Case, stages []Stage) (first, last []string) {
 	first, last = []string{}, []string{}
 	var held, known []string
@@ -184,7 +187,7 @@ func unblock(d *dump.Dump, cases []*Case, stages []Stage) (first, last []string)
 				n := d.Replicas(b.Workload)
 				first = append(first, fmt.Sprintf("kubectl scale %s --replicas %d", what, n+1))
 				last = append(last, fmt.Sprintf("kubectl scale %s --replicas %d", what, n))
-			default: // nothing replaces its pods
+			default: // pods of other kinds cannot be moved this way
 				continue
 			}
 			first = append(first, "kubectl rollout status "+what+" --timeout 5m")
@@ -196,7 +199,7 @@ func unblock(d *dump.Dump, cases []*Case, stages []Stage) (first, last []string)
 	return first, last
 }
 
-// heading is the beginning of a plan's scenario.
+// planScenarioHeader is the format string for the beginning of a maintenance plan's scenario.
 const heading = `ksim: 1
 name: maintenance
 title: Each node is drained, upgraded and put back
@@ -223,7 +226,8 @@ steps:
       }
 `
 
-// script writes the scenario that plays the plan. serving is how many pods must be ready before each drain.
+// scenarioYAML returns the scenario that simulates the plan. serving is the number of pods that must be ready before
+// each drain.
 func (p *Plan) script(d *dump.Dump, serving int, off time.Duration) string {
 	var files []string
 	for _, f := range d.Files {
@@ -250,7 +254,7 @@ func (p *Plan) script(d *dump.Dump, serving int, off time.Duration) string {
 func asJSON(value any) string {
 	text, err := json.Marshal(value)
 	if err != nil {
-		return "" // cannot be: there is only text in it
+		return "" // unreachable: only strings are marshaled
 	}
 	return string(text)
 }

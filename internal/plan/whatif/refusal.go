@@ -14,20 +14,20 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// rules are the filters of the scheduler by the words of their messages, with the names that Obstacles give them. A
-// node that fails a later one was closer to taking the pod.
+// filterRules maps substrings of scheduler filter messages to Obstacle rule names. A node that fails a later rule was
+// closer to accepting the pod.
 var rules = [][2]string{{"taint", "taint"}, {"node selector", "node affinity"},
 	{"Pod's node affinity", "node affinity"}, {"free ports", "host port"}, {"Insufficient", "size"},
 	{"Too many pods", "size"}, {"olume", "volume"}, {"topology spread", "spread"},
 	{"pod affinity rules", "pod affinity"}, {"anti-affinity rules", "anti-affinity"}}
 
-// rank returns the place of a refusal among the rules, -1 for another one.
+// filterRuleIndex returns the index in filterRules of the rule that rejected a pod, or -1 if no rule matches.
 func rank(s *fwk.Status) int {
 	message := strings.Join(s.Reasons, ", ")
 	return slices.IndexFunc(rules, func(r [2]string) bool { return strings.Contains(message, r[0]) })
 }
 
-// lack returns the most common reason why the nodes that a pod may use refuse it.
+// shortage returns the most common reason why the nodes that are eligible for a pod reject it.
 func (p *packer) lack(pod *corev1.Pod) Obstacle {
 	if pod.Spec.NodeName != "" {
 		return p.obstacle(pod, "preemption", "it is preempted, and nothing replaces it")
@@ -53,7 +53,8 @@ func (p *packer) lack(pod *corev1.Pod) Obstacle {
 		strings.TrimPrefix(why, "node(s) "))
 }
 
-// closest returns why the new node that comes closest does not take a pod; nil: one does.
+// closestRejection returns the rejection from the candidate new node that came closest to accepting the pod, or nil if
+// some candidate accepts it.
 func (p *packer) closest(pod *corev1.Pod) *fwk.Status {
 	says := p.filter(pod)
 	closest := fwk.NewStatus(fwk.Unschedulable, "", "no zone is left in which nodes could be added")
@@ -69,7 +70,8 @@ func (p *packer) closest(pod *corev1.Pod) *fwk.Status {
 	return closest
 }
 
-// refusal names the rule that keeps a pod off every new node. If one takes it, the rule is "".
+// newNodeObstacle returns the obstacle that keeps a pod off every candidate new node. Its Rule is empty if some
+// candidate accepts the pod.
 func (p *packer) refusal(pod *corev1.Pod) Obstacle {
 	s := p.closest(pod)
 	if s == nil {
@@ -96,7 +98,7 @@ func (p *packer) refusal(pod *corev1.Pod) Obstacle {
 	return o
 }
 
-// selectorOf describes the nodes that a pod asks for.
+// describeNodeSelector formats a pod's node selector and required node affinity for display.
 func selectorOf(pod *corev1.Pod) string {
 	var all []string
 	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
@@ -121,7 +123,7 @@ func described(terms []corev1.NodeSelectorTerm) string {
 	return strings.Join(either, " or ")
 }
 
-// findVolume says which volume of the pod no new node reaches.
+// explainVolume fills in o with the pod's volume that no candidate new node can access.
 func (p *packer) findVolume(pod *corev1.Pod, o *Obstacle) {
 	for i := range pod.Spec.Volumes {
 		name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i])
@@ -137,7 +139,8 @@ func (p *packer) findVolume(pod *corev1.Pod, o *Obstacle) {
 	}
 }
 
-// whySpread finds the constraint that keeps a pod off new nodes, and tries which change of it would let the pod in.
+// explainSpread finds the topology spread constraint that keeps a pod off new nodes, and tests which change to it would
+// let the pod be scheduled.
 func (p *packer) whySpread(pod *corev1.Pod) string {
 	honor := corev1.NodeInclusionPolicyHonor
 	for i, c := range pod.Spec.TopologySpreadConstraints {

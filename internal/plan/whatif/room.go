@@ -17,23 +17,23 @@ import (
 	"ksim/sim/controlplane/scheduler/plugins"
 )
 
-// newNode is a node that pods wait for.
+// newNode is an additional node that pending pods need.
 type newNode struct {
 	Addition
-	group string // nodes of one group can stand in for each other: a pool, or a pool in the only zone that will do
+	group string // nodes in the same group are interchangeable; a group is a pool, or a pool in one specific zone
 }
 
-// offer is a kind of node that can be added: a copy of a node of some pool, in some zone.
+// nodeTemplate is a kind of node that can be added: a copy of an existing node of a pool, in a given zone.
 type offer struct {
 	Addition
-	pool     int // its place among the pools, the largest first
+	pool     int // index of the node pool, with pools sorted largest first
 	original *corev1.Node
-	empty    *fwk.NodeInfo // with the pods of DaemonSets
-	used     int           // how many nodes the pool has in the zone
+	empty    *fwk.NodeInfo // a new node that runs only DaemonSet pods
+	used     int           // number of nodes that the pool has in this zone
 }
 
-// packer asks the scheduler's filters which new nodes would take the pods that wait, as a cluster autoscaler does. It
-// only proposes: a run decides whether they are enough.
+// packer runs the scheduler's filter plugins to find which new nodes would accommodate the pending pods, as the cluster
+// autoscaler does. Its result is only a proposal, which a simulation then confirms.
 type packer struct {
 	*scene
 	cache     *cache.Cache
@@ -41,11 +41,11 @@ type packer struct {
 	listers   *fwk.Listers
 	offers    []*offer
 	added     []newNode
-	fresh     map[string]bool // their names
+	fresh     map[string]bool // names of the nodes in added
 }
 
-// findRoom divides the pods that wait into those that new nodes would take, and those that none would. earlier are pods
-// that waited before the loss, and held those of StatefulSets on lost nodes.
+// packPendingPods splits the waiting pods into those that would fit on new nodes and those that would not. earlier
+// lists pods that were already pending before the loss, and held lists StatefulSet pods that are stuck on lost nodes.
 func (a *aftermath) findRoom(waiting, earlier, held []*corev1.Pod) {
 	p := newPacker(a.scene)
 	lacks := map[*corev1.Pod]Obstacle{}
@@ -54,7 +54,7 @@ func (a *aftermath) findRoom(waiting, earlier, held []*corev1.Pod) {
 	}
 	slices.SortStableFunc(waiting, p.hardestFirst)
 	var placed []*corev1.Pod
-	for before := -1; before != len(placed); { // a pod that is placed may let another one in
+	for before := -1; before != len(placed); { // repeat until stable, because placing one pod may make another schedulable
 		before = len(placed)
 		waiting = slices.DeleteFunc(waiting, func(pod *corev1.Pod) bool {
 			fits := p.place(pod)
@@ -68,14 +68,14 @@ func (a *aftermath) findRoom(waiting, earlier, held []*corev1.Pod) {
 		a.count(&pod.Spec, p.refusal(pod))
 	}
 	for _, pod := range placed {
-		if len(p.added) == 0 { // the filters let it in, and yet the scheduler has not placed it
+		if len(p.added) == 0 { // the pod passes the filters, but the scheduler has not bound it
 			a.stuck(pod, "scheduler", cmp.Or(a.why(pod), "it has not been placed yet"))
 			continue
 		}
 		a.NoRoom++
 		note(&a.Waiting, lacks[pod])
 	}
-	for _, pod := range held { // the next obstacle, once the pod is gone
+	for _, pod := range held { // find what would block each replacement once the stuck pod is deleted
 		p.cache.RemovePod(pod.UID)
 	}
 	for _, pod := range held {
@@ -84,7 +84,7 @@ func (a *aftermath) findRoom(waiting, earlier, held []*corev1.Pod) {
 		}
 	}
 	if len(p.added) > 0 {
-		for _, pod := range earlier { // they would take the new nodes first
+		for _, pod := range earlier { // pods that were already pending would claim the new nodes first
 			p.place(pod)
 		}
 	}
@@ -118,7 +118,7 @@ func newPacker(s *scene) *packer {
 	return p
 }
 
-// lister finds the objects of a resource by their names.
+// lister returns a function that looks up objects of the given resource by namespace and name.
 func lister[T api.Object](s *scene, resource *api.Resource) func(namespace, name string) T {
 	all := map[api.Key]T{}
 	for _, obj := range objects[T](s.tally, resource) {
@@ -127,7 +127,7 @@ func lister[T api.Object](s *scene, resource *api.Resource) func(namespace, name
 	return func(namespace, name string) T { return all[api.Key{Namespace: namespace, Name: name}] }
 }
 
-// makeOffers lists each pool in each zone that is not lost.
+// buildTemplates creates a node template for each pool in each surviving zone.
 func (p *packer) makeOffers() {
 	var zones []string
 	for _, node := range p.nodes {
@@ -165,14 +165,16 @@ func (p *packer) makeOffers() {
 	}
 }
 
-// copy returns a new node, with the size that the kubelet of its original reports: the files need not say it.
+// nodeFromTemplate returns a new Node for a template. Its allocatable resources come from the original's simulated
+// kubelet, because the dump may not include them.
 func (p *packer) copy(o *offer, name string) *corev1.Node {
 	node := p.dump.Copy(o.original, name, o.Zone)
 	node.Status.Allocatable = p.cache.Node(o.original.Name).Node().Status.Allocatable
 	return node
 }
 
-// hardestFirst orders pods for packing: those that only some nodes take, then the largest.
+// hardestFirst orders pods for bin packing: pods with placement constraints first, then by decreasing resource
+// requests.
 func (p *packer) hardestFirst(a, b *corev1.Pod) int {
 	weight := func(pod *corev1.Pod) []int64 {
 		info, choosy := p.cache.PodInfo(pod), int64(0)
@@ -184,7 +186,8 @@ func (p *packer) hardestFirst(a, b *corev1.Pod) int {
 	return slices.Compare(weight(b), weight(a))
 }
 
-// filter returns what the scheduler's filters say of a pod on a node; nil: it fits.
+// filter returns a function that runs the scheduler's filter plugins for the pod on a node. A nil status means that the
+// pod fits.
 func (p *packer) filter(pod *corev1.Pod) func(*fwk.NodeInfo) *fwk.Status {
 	unbound := *pod
 	unbound.Spec.NodeName = ""
@@ -198,7 +201,7 @@ func (p *packer) filter(pod *corev1.Pod) func(*fwk.NodeInfo) *fwk.Status {
 	}
 }
 
-// place puts a pod on the first node that takes it, or else on a new one, and reports whether there is any.
+// place puts a pod on the first node where it fits, adding a new node if necessary, and reports whether it succeeded.
 func (p *packer) place(pod *corev1.Pod) bool {
 	says, victim := p.filter(pod), pod.Spec.NodeName != ""
 	for _, node := range p.cache.Nodes() {
@@ -228,8 +231,9 @@ func (p *packer) place(pod *corev1.Pod) bool {
 	return true
 }
 
-// cost orders the offers for a pod. The best has no devices that the pod leaves unused and no taints, is in a zone that
-// its pool has nodes in, is large, and evens out the zones.
+// cost returns a sort key for choosing a node template for a pod. In order of priority, it prefers templates with no
+// unused extended resources, fewer taints, a zone where the pool already has nodes, a larger pool, and a more even
+// spread over zones.
 func (o *offer) cost(requests *fwk.Resource) []int {
 	unused, moved := 0, 0
 	for _, s := range o.empty.Allocatable.Scalar {

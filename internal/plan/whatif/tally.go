@@ -16,35 +16,35 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// tally counts the ready pods of every workload while a run goes on.
+// podTracker counts the ready pods of every workload during a run.
 type tally struct {
 	run      *runner.Run
 	world    truth.World
 	groups   map[string]*group
-	order    []*group             // by name
-	counted  map[types.UID]*group // the pods that count now
-	above    map[types.UID]string // names of owners
-	position uint64               // in the changes of pods
+	order    []*group             // the workloads, sorted by name
+	counted  map[types.UID]*group // the workload of each pod that currently counts as serving
+	above    map[types.UID]string // maps each ReplicaSet's UID to the name of its owning workload
+	position uint64               // position in the pod change history up to which changes were processed
 	power    uint64
-	up       map[string]bool // machines with power
-	at       time.Duration   // of the last look
+	up       map[string]bool // whether each machine is powered on
+	at       time.Duration   // scenario time of the last update
 }
 
-// group is a workload with its pods.
+// workloadStats holds the ready pod counts and downtime of one workload.
 type group struct {
 	name          string
-	operator      string // that of dump.OperatorOf
+	operator      string // the result of dump.OperatorOf for the workload's pods
 	wanted, ready int
 	lowest        int
 	below, down   time.Duration
 }
 
-// newTally begins to count. What the workloads have now is what they are held to.
+// newPodTracker starts tracking a run. Each workload's current number of ready pods becomes its desired count.
 func newTally(r *runner.Run) *tally {
 	t := &tally{run: r, world: r.Cluster.World(), groups: map[string]*group{}, up: map[string]bool{},
 		at: r.Now()}
 	t.recount()
-	for _, g := range t.groups { // any order: sorted below
+	for _, g := range t.groups { // any order: the workloads are sorted below
 		g.wanted, g.lowest = g.ready, g.ready
 		t.order = append(t.order, g)
 	}
@@ -52,10 +52,10 @@ func newTally(r *runner.Run) *tally {
 	return t
 }
 
-// recount looks at all pods.
+// recount rebuilds the ready counts from the full list of pods.
 func (t *tally) recount() {
 	t.counted, t.above = map[types.UID]*group{}, map[types.UID]string{}
-	for _, g := range t.groups { // any order: each the same
+	for _, g := range t.groups { // any order: every count is reset to zero
 		g.ready = 0
 	}
 	t.findOwners()
@@ -69,7 +69,7 @@ func (t *tally) recount() {
 	t.power = t.world.Changes().Of[truth.Power]
 }
 
-// findOwners notes what each ReplicaSet belongs to, "" for nothing.
+// findOwners records the owning workload of each ReplicaSet, or "" if it has no owner.
 func (t *tally) findOwners() {
 	for _, set := range t.world.Objects(api.ReplicaSets) {
 		t.above[set.GetUID()] = ""
@@ -83,7 +83,7 @@ func nameOf(kind, namespace, name string) string {
 	return strings.ToLower(kind) + "/" + namespace + "/" + name
 }
 
-// workloadOf returns the name of what a pod belongs to, "" for what is bound to its node, and for Jobs.
+// workloadOf returns the name of the workload that a pod belongs to, or "" for DaemonSet, mirror and Job pods.
 func (t *tally) workloadOf(pod *corev1.Pod) string {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	switch {
@@ -92,7 +92,7 @@ func (t *tally) workloadOf(pod *corev1.Pod) string {
 	case owner.Kind == "DaemonSet" || owner.Kind == "Node" || owner.Kind == "Job":
 		return ""
 	}
-	if _, known := t.above[owner.UID]; !known && owner.Kind == "ReplicaSet" { // a rollout has made it
+	if _, known := t.above[owner.UID]; !known && owner.Kind == "ReplicaSet" { // a rollout created a new ReplicaSet
 		t.findOwners()
 	}
 	if above := t.above[owner.UID]; above != "" {
@@ -101,7 +101,7 @@ func (t *tally) workloadOf(pod *corev1.Pod) string {
 	return nameOf(owner.Kind, pod.Namespace, owner.Name)
 }
 
-// add counts a pod if it serves.
+// add counts a pod toward its workload if the pod is serving and its machine is powered on.
 func (t *tally) add(pod *corev1.Pod) {
 	if !t.up[pod.Spec.NodeName] || !serves(pod) {
 		return
@@ -119,14 +119,14 @@ func (t *tally) add(pod *corev1.Pod) {
 	t.counted[pod.UID] = g
 }
 
-// serves reports whether Services send requests to a pod.
+// isServing reports whether Services route requests to a pod: it is Ready and not terminating.
 func serves(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
-// serving returns how many pods of Deployments and StatefulSets count now.
+// servingReplicas returns the number of serving pods that belong to Deployments, ReplicaSets and StatefulSets.
 func (t *tally) serving() (n int) {
 	for _, g := range t.order {
 		if kind, _, _ := strings.Cut(g.name, "/"); kind == "deployment" || kind == "replicaset" || kind == "statefulset" {
@@ -136,7 +136,7 @@ func (t *tally) serving() (n int) {
 	return n
 }
 
-// leader returns the machine of etcd's leader.
+// etcdLeaderMachine returns the machine that runs the etcd leader, or "" if there is no leader.
 func (t *tally) leader() string {
 	etcd := t.world.Etcd()
 	for _, m := range etcd.Members {
@@ -147,7 +147,7 @@ func (t *tally) leader() string {
 	return ""
 }
 
-// look takes in what has changed until now.
+// update accumulates each workload's downtime up to now and refreshes the ready counts.
 func (t *tally) look(now time.Duration) {
 	if now > t.at {
 		for _, g := range t.order {
@@ -170,7 +170,7 @@ func (t *tally) look(now time.Duration) {
 	}
 }
 
-// follow takes in the pods that have changed.
+// applyPodChanges updates the ready counts from the pod changes since the last call.
 func (t *tally) follow() {
 	changes, now, known := t.world.Since(api.Pods, t.position)
 	t.position = now
@@ -191,7 +191,7 @@ func (t *tally) follow() {
 	}
 }
 
-// workloads returns those that had too few pods for a while, the worst first.
+// degradedWorkloads returns the workloads that dropped below their desired pod count, worst first.
 func (t *tally) workloads() []Workload {
 	list := []Workload{}
 	absent := t.absent()

@@ -13,14 +13,14 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// watch finds out when workloads, and etcd, have nothing to spare.
+// exposureTracker records the intervals during which a workload has no spare pod or etcd has no spare member.
 type watch struct {
 	*tally
-	least   map[*group]int // pods that must stay: one, or what a budget wants
+	least   map[*group]int // pods that each workload must keep: one, or the minimum set by its PodDisruptionBudget
 	since   map[string]time.Duration
 	never   []string
 	exposed []Exposure
-	etcd    uint64 // the state of etcd that was looked at
+	etcd    uint64 // value of the etcd state change counter at the last update
 }
 
 const etcdMembers = "etcd"
@@ -36,7 +36,7 @@ func newWatch(t *tally) *watch {
 		w.least[g] = max(w.least[g], 1)
 		for _, obj := range t.world.Objects(api.PodDisruptionBudgets) {
 			budget := obj.(*policyv1.PodDisruptionBudget)
-			// a budget over several workloads says nothing about one of them
+			// Skip a PDB that covers several workloads: it sets no minimum for any single one.
 			if budget.Namespace == pod.Namespace && int(budget.Status.ExpectedPods) <= g.wanted && selects(budget, pod) {
 				w.least[g] = max(w.least[g], int(budget.Status.DesiredHealthy))
 			}
@@ -51,7 +51,7 @@ func newWatch(t *tally) *watch {
 	return w
 }
 
-// look takes in what has changed until now.
+// update refreshes the pod counts and the etcd state, and opens or closes exposure intervals accordingly.
 func (w *watch) look(now time.Duration) {
 	w.tally.look(now)
 	for _, g := range w.order {
@@ -71,7 +71,8 @@ func (w *watch) look(now time.Duration) {
 	}
 }
 
-// note keeps when something began to have nothing to spare, and for how long.
+// setExposed records whether the named workload currently has no spare capacity, opening or closing its exposure
+// interval on a change.
 func (w *watch) note(name string, tight bool, now time.Duration) {
 	from, was := w.since[name]
 	switch {
@@ -83,7 +84,7 @@ func (w *watch) note(name string, tight bool, now time.Duration) {
 	}
 }
 
-// end ends all that goes on.
+// closeIntervals closes all exposure intervals that are still open.
 func (w *watch) end() {
 	for _, g := range w.order {
 		w.note(g.name, false, w.at)
@@ -91,8 +92,8 @@ func (w *watch) end() {
 	w.note(etcdMembers, false, w.at)
 }
 
-// judge takes from a run when each stage began and how it ended. A time with nothing to spare belongs to the stage in
-// which it began.
+// recordResults fills in each stage's start time, duration and failure from the step results. An exposure interval is
+// assigned to the stage in which it started.
 func (p *Plan) judge(steps []runner.StepResult, exposed []Exposure) {
 	begun := map[string]*Stage{}
 	for i := range p.Stages {

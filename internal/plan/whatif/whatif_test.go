@@ -18,10 +18,10 @@ import (
 	"ksim/internal/thorough"
 )
 
-// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+// These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
-// realCluster is what kubectl printed of a cluster with 27 nodes and 223 pods.
+// realCluster loads the kubectl output of a cluster with 27 nodes and 223 pods.
 func realCluster(t *testing.T) *dump.Dump {
 	t.Helper()
 	file, err := os.Open("../../scenario/dump/testdata/cluster.yaml.gz")
@@ -36,21 +36,23 @@ func realCluster(t *testing.T) *dump.Dump {
 	return d
 }
 
-// after is what a person finds out with the file alone.
+// expectedOutcome is a workload's expected result, derived by hand from the dump.
 type after struct {
 	wanted int
 	back   bool
-	why    string // of one that is not back
+	why    string // the expected reason, if the workload does not recover
 }
 
-// TestLossOfThreeNodes: the answer is the one that follows from the file by hand. Of every pod on the node the workload
-// is one short. Nobody notices for 40 to 55 s (grace period 50 s since the last heartbeat, which is up to 10 s old, and
-// a look each 5 s), the pods tolerate the taint for 300 s, and new ones start in a few seconds.
+// TestLossOfThreeNodes compares the results with those derived by hand from the dump. Each workload with a pod on the
+// lost node is one pod short. Detection takes 40 to 55s: the 50s grace period starts at the last heartbeat, which is up
+// to 10s old, and is checked every 5s. The pods then tolerate the taint for 300s, and their replacements start within
+// seconds.
 func TestLossOfThreeNodes(t *testing.T) {
 	const confirmed = "a lost node cannot"
 	d := realCluster(t)
 	for node, want := range map[string]map[string]after{
-		// Its pods ask for 0.25 to 0.7 CPUs and 0.5 to 3 GiB, and may run anywhere: every other worker but two has room.
+		// The pods on worker-5 request 0.25 to 0.7 CPUs and 0.5 to 3 GiB and can run anywhere. All but two of the other
+		// workers have room.
 		"node/worker-5": {
 			"deployment/batch/batch-worker":     {8, true, ""},
 			"deployment/monitoring/grafana":     {1, true, ""},
@@ -59,8 +61,8 @@ func TestLossOfThreeNodes(t *testing.T) {
 			"deployment/shop/cart":              {6, true, ""},
 			"deployment/shop/catalog":           {8, true, ""},
 		},
-		// No two pods of payments may be in one zone, and there are three of each. The lost pod stays Terminating, and so
-		// its zone stays taken, though six of the seven other workers there have room.
+		// The three payments pods must be in different zones, and there are three zones. The lost pod stays Terminating and
+		// keeps its zone occupied, even though six of the seven other workers there have room.
 		"node/worker-12": {
 			"deployment/batch/batch-worker":      {8, true, ""},
 			"deployment/monitoring/alertmanager": {3, true, ""},
@@ -68,7 +70,7 @@ func TestLossOfThreeNodes(t *testing.T) {
 			"deployment/shop/payments":           {3, false, "20 node(s) didn't match pod anti-affinity rules"},
 			"pod/ops/tool-3":                     {1, false, "nothing replaces it"},
 		},
-		// Only the kubelet of worker-22 could confirm that postgres-2 is gone.
+		// Only the kubelet on worker-22 could confirm that postgres-2 has terminated.
 		"node/worker-22": {
 			"statefulset/data/postgres":       {3, false, confirmed},
 			"deployment/platform/users":       {3, true, ""},
@@ -103,8 +105,9 @@ func TestLossOfThreeNodes(t *testing.T) {
 	}
 }
 
-// TestWhatRanRunsInTheCopy: a pod that does not come up there would be left out of the answer. Its node has the files
-// and sockets that it mounts, its volume is attached before any node is lost, and some nodes run Windows.
+// TestReadyPodsAreReadyInTheCopy guards against pods that fail to start in the simulated copy and would be missing from
+// the results. It covers hostPath files and sockets, volumes that must be attached before any node is lost, and Windows
+// nodes.
 func TestWhatRanRunsInTheCopy(t *testing.T) {
 	const pod = `
 ---
@@ -133,7 +136,8 @@ status: {allocatable: {cpu: "1", memory: 1Gi, pods: "9"}, nodeInfo: {operatingSy
 	assert.Contains(t, c.Workloads[0].NotRescheduled[0].Why, "nothing replaces it")
 }
 
-// TestDrainOfAnOldRelease: before v1.20 kubectl drain had another flag for pods with an emptyDir.
+// TestDrainOnOldRelease covers releases before v1.20, where kubectl drain used a different flag for pods with an
+// emptyDir volume.
 func TestDrainOfAnOldRelease(t *testing.T) {
 	const text = `{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s}, status: {allocatable: {cpu: "1",
   memory: 1Gi, pods: "9"}, nodeInfo: {kubeletVersion: v1.18.0}, conditions: [{type: Ready, status: "True"}]}}
@@ -152,15 +156,15 @@ func TestDrainOfAnOldRelease(t *testing.T) {
 	assert.True(t, c.Workloads[0].Recovers)
 }
 
-// TestPairsAreThoseThatHoldAWorkload: of the workloads with two pods or more, these stand on two workers only.
+// TestPairsHostAnEntireWorkload expects one node pair for each multi-pod workload that runs on exactly two workers.
 func TestPairsAreThoseThatHoldAWorkload(t *testing.T) {
 	d := realCluster(t)
 	assert.Equal(t, []string{
-		"node/worker-14,node/worker-23", // ml-scoring
-		"node/worker-15,node/worker-18", // report-gen
-		"node/worker-14,node/worker-24", // metrics
-		"node/worker-15,node/worker-2",  // tracing
-		"node/worker-20,node/worker-4",  // notifications
+		"node/worker-14,node/worker-23", // hosts the ml-scoring workload
+		"node/worker-15,node/worker-18", // hosts the report-gen workload
+		"node/worker-14,node/worker-24", // hosts the metrics workload
+		"node/worker-15,node/worker-2",  // hosts the tracing workload
+		"node/worker-20,node/worker-4",  // hosts the notifications workload
 	}, d.Pairs())
 	assert.Len(t, d.Workers(5), 5)
 	all, left := whatif.Events(d)
@@ -168,7 +172,8 @@ func TestPairsAreThoseThatHoldAWorkload(t *testing.T) {
 	assert.Zero(t, left)
 }
 
-// TestDrainWaitsForABudget: config-server has one pod, and its budget wants one. All others leave at once.
+// TestDrainRespectsPDB drains a node that runs the only config-server pod, which its PDB requires. All other pods are
+// evicted immediately.
 func TestDrainWaitsForABudget(t *testing.T) {
 	c, err := whatif.Play(realCluster(t), whatif.Event{Set: "drain", To: "node/worker-5"}, time.Minute, nil)
 	require.NoError(t, err)
@@ -181,8 +186,9 @@ func TestDrainWaitsForABudget(t *testing.T) {
 	}
 }
 
-// TestMaintenance: a budget wants all three pods of redis. So a node with one of them comes last, and its drain ends
-// after the commands of the plan. While a control plane is off, etcd has two of three members.
+// TestMaintenance plans maintenance for a cluster where a PDB requires all three redis pods. A node with a redis pod
+// must come last, and its drain succeeds only after the plan's preparatory commands. While a control plane node is off,
+// etcd has two of three members.
 func TestMaintenance(t *testing.T) {
 	thorough.Skip(t)
 	d := realCluster(t)
@@ -198,7 +204,7 @@ func TestMaintenance(t *testing.T) {
 	for _, s := range p.Stages {
 		order = append(order, s.Node)
 		assert.Empty(t, s.Failed, s.Node)
-		assert.InDelta(t, 150, s.Took, 15, s.Node) // two minutes off, and the time to boot
+		assert.InDelta(t, 150, s.Took, 15, s.Node) // two minutes powered off, plus boot time
 	}
 	assert.Equal(t, []string{"cp-1", "worker-14", "worker-16", "worker-5"}, order)
 	assert.Equal(t, []string{"data/redis"}, p.Stages[2].Budgets)
@@ -211,21 +217,22 @@ func TestMaintenance(t *testing.T) {
 	for _, e := range p.Stages[1].Exposed {
 		tight = append(tight, e.Workload)
 	}
-	assert.Contains(t, tight, "deployment/batch/ml-scoring") // two pods, one of them here
+	assert.Contains(t, tight, "deployment/batch/ml-scoring") // ml-scoring has two pods, one of them on this node
 	assert.Contains(t, p.NeverSpare, "statefulset/data/redis")
 	for _, w := range p.Workloads {
 		assert.True(t, w.Recovers || w.Name == "pod/ops/tool-2", w.Name)
 		assert.NotEqual(t, "deployment/platform/config-server", w.Name, "its new pod is ready before the old one goes")
 	}
 
-	// without the commands for redis its budget holds the drain, and the plan says so
+	// Without the preparatory commands for redis, its PDB blocks the drain, and the plan reports that.
 	cases[0].BlockedDrains = nil
 	p, err = whatif.Maintain(d, cases[:1], 2*time.Minute, nil)
 	require.NoError(t, err)
 	assert.Contains(t, p.Stages[0].Failed, "redis-2")
 }
 
-// TestMaintenanceOfAllWorkers: a budget blocks the drain of every worker, so there is no other one for the pods.
+// TestMaintenanceOfAllWorkers covers a PDB that blocks the drain of every worker, which leaves no unblocked worker to
+// move the pods to.
 func TestMaintenanceOfAllWorkers(t *testing.T) {
 	const node = `{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s}, status: {allocatable: {cpu: "1",
   memory: 1Gi, pods: "9"}, nodeInfo: {kubeletVersion: v1.36.0}, conditions: [{type: Ready, status: "True"}]}}
@@ -267,7 +274,7 @@ func TestMaintenanceOfAllWorkers(t *testing.T) {
 	}
 }
 
-// TestRequirements are conditions over the fields of a case.
+// TestRequirements checks CEL conditions that are evaluated over the fields of a Case.
 func TestRequirements(t *testing.T) {
 	c := &whatif.Case{Lost: "zone/a", BlockedDrains: []whatif.Blocked{},
 		Workloads: []whatif.Workload{{Name: "deployment/shop/web", Wanted: 3, Lowest: 1, Below: 352.2}}}
@@ -298,7 +305,7 @@ func TestRequirements(t *testing.T) {
 
 func TestTheWorstComesFirst(t *testing.T) {
 	var cases []*whatif.Case
-	for lost, w := range map[string]whatif.Workload{ // any order: they are sorted
+	for lost, w := range map[string]whatif.Workload{ // any order: the cases are sorted afterward
 		"whole": {Name: "deployment/shop/web", Wanted: 2, Lowest: 0, Below: 100},
 		"half":  {Name: "deployment/shop/web", Wanted: 2, Lowest: 1, Below: 100},
 		"bare":  {Name: "pod/shop/web", Wanted: 1, Lowest: 0, Below: 100, Down: 100},

@@ -1,8 +1,8 @@
-// Package history records the state of a cluster over time, so that an earlier moment can be shown without a new run:
-// every version of every API object, and the state of the etcd members.
+// Package history records the state of a cluster over time, so that an earlier moment can be shown without rerunning
+// the simulation. It keeps every version of every API object, and the state of the etcd members.
 //
-// It leaves out custom resources. Machines are recorded by the report's recorder. Records are only ever added, so what
-// is known of an earlier moment does not change. Start reading at Look.
+// Custom resources are not recorded, and machines are recorded by the report's recorder. The history is append-only, so
+// the state of an earlier moment never changes. Start reading at History.Record.
 package history
 
 import (
@@ -19,7 +19,7 @@ import (
 // History is the recorded state of a cluster.
 type History struct {
 	world truth.World
-	whole bool // every version of every object is kept, not only the last one of what somebody follows
+	whole bool // keep every version of every object, not just the latest version of watched resources
 	kinds []*kind
 	etcd  []version[truth.Etcd]
 }
@@ -28,17 +28,17 @@ type kind struct {
 	*api.Resource
 	input    truth.Input
 	position uint64
-	versions map[string][]version[api.Object]    // by namespace/name; nil after an object was deleted
-	changed  func(key string, object api.Object) // nil: nobody follows them
+	versions map[string][]version[api.Object]    // object versions by namespace/name; a nil value marks a deletion
+	changed  func(key string, object api.Object) // change callback; nil if the resource is not watched
 }
 
-// version is what something was from a time on.
+// version is a value together with the time from which it was valid.
 type version[T any] struct {
 	since sim.Time
 	is    T
 }
 
-// at returns what something was at a time; nothing before its first version.
+// valueAt returns the value that was valid at time t, or the zero value if t precedes the first version.
 func at[T any](versions []version[T], t sim.Time) (is T) {
 	for _, v := range slices.Backward(versions) {
 		if v.since <= t {
@@ -48,12 +48,13 @@ func at[T any](versions []version[T], t sim.Time) (is T) {
 	return is
 }
 
-// commitsEvery is how often the members' commit index is recorded while nothing else changes. chosen: the user sees it
-// grow.
+// commitSampleInterval is how often the etcd commit index is recorded while nothing else changes. A heuristic: often
+// enough for the user to see it grow.
 const commitsEvery = 500 * time.Millisecond
 
-// New returns a history that follows some resources: their functions are called for each object that has changed, with
-// nil if it was deleted. Objects are known by namespace and name: default/web, /worker-1.
+// New returns an empty history. Each callback in follow is called for every changed object of its resource, with nil
+// for a deletion. Keys have the form namespace/name, as in default/web or /worker-1. If keepAll is set, all versions of
+// all resources are kept.
 func New(w truth.World, whole bool, follow map[*api.Resource]func(key string, object api.Object)) *History {
 	h := &History{world: w, whole: whole}
 	for _, r := range api.Resources() {
@@ -64,7 +65,7 @@ func New(w truth.World, whole bool, follow map[*api.Resource]func(key string, ob
 	return h
 }
 
-// Look records what has changed in the inputs that are fresh. It must be called between two events of the simulation.
+// Record records the changes in the inputs for which fresh returns true. It must be called between simulation events.
 func (h *History) Look(now sim.Time, fresh func(truth.Input) bool) {
 	for _, k := range h.kinds {
 		if fresh(k.input) {
@@ -118,7 +119,7 @@ func (h *History) lookAtEtcd(now sim.Time) {
 	}
 }
 
-// moved reports whether two states differ in more than the commit index.
+// etcdChanged reports whether two etcd states differ in anything other than the commit index.
 func moved(a, b *truth.Etcd) bool {
 	return a.Leader != b.Leader || a.Quorum != b.Quorum ||
 		!slices.EqualFunc(a.Members, b.Members, func(a, b truth.Member) bool {
@@ -135,7 +136,7 @@ func (h *History) versions(res *api.Resource) map[string][]version[api.Object] {
 	return nil
 }
 
-// Objects returns all objects of a resource as they stood at a time, by namespace and name.
+// Objects returns all objects of a resource as they were at time t, sorted by namespace and name.
 func (h *History) Objects(res *api.Resource, t sim.Time) []api.Object {
 	var all []api.Object
 	versions := h.versions(res)
@@ -147,10 +148,10 @@ func (h *History) Objects(res *api.Resource, t sim.Time) []api.Object {
 	return all
 }
 
-// Object returns an object as it stood at a time, nil if there was none.
+// Object returns an object as it was at time t, or nil if it did not exist.
 func (h *History) Object(res *api.Resource, namespace, name string, t sim.Time) api.Object {
 	return at(h.versions(res)[namespace+"/"+name], t)
 }
 
-// Etcd returns the state of etcd at a time.
+// Etcd returns the state of etcd at time t.
 func (h *History) Etcd(t sim.Time) truth.Etcd { return at(h.etcd, t) }

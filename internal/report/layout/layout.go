@@ -1,8 +1,7 @@
-// Package layout brings text into the width of a page: sentences, what somebody typed into a terminal, and what that
-// printed.
+// Package layout fits text to a given width: prose, tables, shell commands and their output.
 //
-// It chooses no colours, and knows nothing of runs. What always holds: words and names are never cut, and a command
-// that is copied from a page does the same as the one that was typed.
+// It does not choose colors and knows nothing about simulation runs. Words and names are never split, and a wrapped
+// command still works when it is copied into a shell.
 package layout
 
 import (
@@ -20,15 +19,17 @@ import (
 	"github.com/rivo/uniseg"
 )
 
-// NBSP is a space at which Wrap does not break a line: a number stays with its unit.
+// NBSP is a non-breaking space. Wrap never breaks a line at it, which keeps a number next to its unit.
 const NBSP = "\u00a0"
 
 var unbroken = strings.NewReplacer(NBSP, " ")
 
-// Whole returns a text that Wrap does not break, as a command that is to be copied.
+// NoBreak replaces the spaces in text so that Wrap keeps it on one line, for example a command that is meant to be
+// copied.
 func Whole(text string) string { return strings.ReplaceAll(text, " ", NBSP) }
 
-// Wrap breaks text at spaces into lines of at most width columns; a longer word stands alone. There is always a line.
+// Wrap breaks text at spaces into lines of at most width columns. A longer word gets a line of its own. The result has
+// at least one line.
 func Wrap(text string, width int) []string {
 	if !strings.ContainsAny(text, "\n\t") && Width(text) <= width {
 		return []string{unbroken.Replace(text)}
@@ -48,7 +49,7 @@ func Wrap(text string, width int) []string {
 		}
 	}
 	lines = append(lines, line)
-	for i, line := range lines[1:] { // a colour ends with the line, and goes on in the next one
+	for i, line := range lines[1:] { // Reset an active color at the end of each line and reapply it on the next.
 		used := colour.FindAllString(lines[i], -1)
 		if len(used) > 0 && used[len(used)-1] != colourEnds {
 			lines[i] += colourEnds
@@ -58,32 +59,33 @@ func Wrap(text string, width int) []string {
 	return lines
 }
 
-// measure is a number with its unit.
+// numberWithUnit matches a number followed by its unit.
 var measure = regexp.MustCompile(`([0-9]) ((?:s|ms|min|h)\b|%)`)
 
-// Prose is Wrap for sentences: numbers stay with their units.
+// Prose is like Wrap but keeps numbers on the same line as their units.
 func Prose(text string, width int) []string {
 	return Wrap(measure.ReplaceAllString(text, "$1"+NBSP+"$2"), width)
 }
 
-// colour is a sequence that changes how text looks; the short one ends it.
+// ansiStyle matches an ANSI escape sequence that sets the text style. ansiReset restores the default style.
 var colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
 const colourEnds = "\x1b[0m"
 
-// Width returns how many columns of a terminal a text takes: a Chinese character takes two, an accent or a colour none.
+// Width returns the number of terminal columns that text occupies. A CJK character takes two; combining accents and
+// color codes take none.
 func Width(text string) int {
 	if strings.Contains(text, "\x1b") {
 		text = colour.ReplaceAllString(text, "")
 	}
-	const accents = 0x300 // the first character that may take no column, or two
+	const accents = 0x300 // the first code point whose width may be 0 or 2
 	if strings.IndexFunc(text, func(r rune) bool { return r >= accents }) < 0 {
 		return utf8.RuneCountInString(text)
 	}
 	return uniseg.StringWidth(text)
 }
 
-// Letters yields the letters of a text, each with its accents, and how many columns it takes.
+// Graphemes yields the grapheme clusters of text and their widths in columns.
 func Letters(text string) iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
 		for state := -1; text != ""; {
@@ -97,10 +99,10 @@ func Letters(text string) iter.Seq2[string, int] {
 	}
 }
 
-// Pad returns the text with so many spaces behind it that it takes a number of columns.
+// Pad appends spaces to text until it is width columns wide.
 func Pad(text string, width int) string { return text + strings.Repeat(" ", max(width-Width(text), 0)) }
 
-// Untab returns the text of a line with spaces instead of tabs, as a terminal shows it.
+// ExpandTabs replaces the tabs in a line with spaces, using 8-column tab stops.
 func Untab(line string) string {
 	if !strings.Contains(line, "\t") {
 		return line
@@ -116,19 +118,20 @@ func Untab(line string) string {
 	return b.String()
 }
 
-// Block is a piece of Markdown: a paragraph ("text"), a "heading", an "item" of a list with its mark, a line of "code",
-// or a "gap" between others.
+// Block is a Markdown block. Kind is "text" (a paragraph), "heading", "item" (a list item, with its marker in Mark),
+// "code" (one line of code) or "gap" (a blank line).
 type Block struct{ Kind, Mark, Text string }
 
-// listItem is "- text", "* text" or "1. text".
+// listItem matches "- text", "* text" or "1. text".
 var listItem = regexp.MustCompile(`^(?:[-*]|(\d{1,2}\.)) (.*)`)
 
-// Markdown reads the small Markdown of lessons. Emphasis and backticks go; what stands between them stays.
+// Markdown parses the Markdown subset used in lessons. Emphasis markers and backticks are removed; the text between
+// them is kept.
 func Markdown(text string) []Block {
 	var blocks []Block
 	plain := strings.NewReplacer("**", "", "__", "", "`", "")
 	add := func(kind, mark, text string) { blocks = append(blocks, Block{kind, mark, plain.Replace(text)}) }
-	open, code := false, false // a paragraph or an item that the next line goes on with
+	open, code := false, false // open is set while the next line may continue the current paragraph or list item
 	for _, line := range strings.Split(strings.TrimSpace(text), "\n") {
 		trimmed := strings.TrimSpace(line)
 		item := listItem.FindStringSubmatch(trimmed)
@@ -156,14 +159,14 @@ func Markdown(text string) []Block {
 	return blocks
 }
 
-// Page is a text for people, on lines of at most so many columns.
+// Page writes human-readable text wrapped to Width columns.
 type Page struct {
 	io.Writer
 	Width int
 }
 
-// Say writes a text. Each of its lines is a paragraph, an item of a list, or, if it has tabs, a row of a table. Several
-// empty lines are one.
+// Print formats and writes text. Each line is a paragraph, a list item or, if it contains tabs, a table row.
+// Consecutive blank lines are collapsed.
 func (p Page) Say(format string, args ...any) {
 	var lines []string
 	var rows [][]string
@@ -183,7 +186,7 @@ func (p Page) Say(format string, args ...any) {
 	}
 }
 
-// Fill fills in a template of text/template, and writes the text.
+// Render executes a text/template and writes the result like Print.
 func (p Page) Fill(text string, functions template.FuncMap, data any) error {
 	t, err := template.New("").Funcs(functions).Parse(text)
 	if err != nil {
@@ -204,10 +207,10 @@ func (p Page) Table(rows [][]string) {
 	}
 }
 
-// Columns lays out a table. A row with a single cell is a line across it; headings without rows are left out. Where it
-// is too wide, its widest columns are wrapped. Signs such as ✓ stand close to what they mark.
+// Columns lays out a table. A row with a single cell spans all columns, and a header without rows is omitted. If the
+// table is too wide, its widest columns are wrapped. Columns of symbols such as ✓ get a narrower gap.
 func Columns(rows [][]string, width int) (lines []string) {
-	type column struct{ width, least, gap int } // least: no word is broken
+	type column struct{ width, least, gap int } // least is the minimum width at which no word is split
 	var columns []column
 	for _, row := range rows {
 		for i, cell := range row {
@@ -226,7 +229,7 @@ func Columns(rows [][]string, width int) (lines []string) {
 	if len(rows) == 1 && capitals(colour.ReplaceAllString(strings.Join(rows[0], ""), "")) {
 		return nil
 	}
-	if last := len(columns) - 1; last >= 0 { // beside which there is nothing: a long word may reach over its edge
+	if last := len(columns) - 1; last >= 0 { // Nothing follows the last column, so a long word may overflow it.
 		columns[last].least = min(columns[last].least, narrow)
 	}
 	for shrinks := true; shrinks; {
@@ -257,7 +260,7 @@ func Columns(rows [][]string, width int) (lines []string) {
 	return lines
 }
 
-// Join puts lines to the right of others, from a column on.
+// Join places the lines of right next to the lines of left, starting at the given column.
 func Join(left []string, column int, right []string) []string {
 	for i, line := range right {
 		if i == len(left) {
@@ -268,17 +271,17 @@ func Join(left []string, column int, right []string) []string {
 	return left
 }
 
-// Beside puts a mark before the first line, and the others below that.
+// WithPrefix puts mark before the first line and indents the other lines to match.
 func Beside(mark string, lines []string) []string { return Join([]string{mark}, Width(mark), lines) }
 
-// paragraph wraps a sentence, or an item of a list. All its lines are indented as the first one.
+// wrapParagraph wraps a paragraph or list item, indenting all lines like the first.
 func paragraph(text string, width int) []string {
 	said := strings.TrimPrefix(strings.TrimLeft(text, " "), "- ")
 	mark := text[:len(text)-len(said)]
 	return Beside(mark, Prose(said, width-len(mark)))
 }
 
-// Some names the first few things of a list, and how many more there are, as a sentence would: a, b and 3 more.
+// JoinLimited joins at most limit names into an English list and counts the rest, as in "a, b and 3 more".
 func Some(names []string, most int) string {
 	if len(names) > most {
 		names = append(names[:most:most], fmt.Sprintf("%d more", len(names)-most))

@@ -11,12 +11,12 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Typed is a command of a script, and what it printed.
+// CommandBlock holds the formatted lines of one command and of its output.
 type Typed struct{ Command, Output []string }
 
-// Terminal lays out a script with what it printed, as a terminal showed it: each command after a "$", its output below.
-// A command that is too long goes on in the next line after a backslash, so that it can be copied; text in quotes and
-// here-documents stay as they are. screen has a text for each command.
+// Terminal lays out a script and its output as a terminal would show them: each command after a "$", with its output
+// below. Long commands are continued with a backslash so that they can be copied; quoted text and here-documents are
+// not wrapped. screen holds the output of each command.
 func Terminal(script string, screen []string, width int, full bool) []Typed {
 	script = strings.TrimSpace(script)
 	s := dissect(script)
@@ -40,7 +40,7 @@ func Terminal(script string, screen []string, width int, full bool) []Typed {
 	return all
 }
 
-// Command lays out a script as Terminal does, without what it printed.
+// Command lays out a script like Terminal, but without output.
 func Command(script string, width int) []string {
 	var lines []string
 	for _, typed := range Terminal(script, nil, width, false) {
@@ -49,13 +49,14 @@ func Command(script string, width int) []string {
 	return lines
 }
 
-// script is where a script can be taken apart.
+// script records the positions at which a shell script can be split.
 type script struct {
-	begins map[int]int // how many commands begin with a line; one that begins where another ends belongs to that one's
-	words  []int       // offsets, without those in here-documents
+	begins map[int]int // number of commands by starting line; one that starts on the last line of another is counted with it
+	words  []int       // byte offsets of words, excluding those in here-documents
 }
 
-// dissect reads a script. One that is wrong is one command, of which nothing is known.
+// parseScript finds the split positions of a script. A script with a syntax error is treated as a single command that
+// cannot be split.
 func dissect(text string) *script {
 	file, err := syntax.NewParser().Parse(strings.NewReader(text), "")
 	if err != nil {
@@ -88,7 +89,7 @@ func dissect(text string) *script {
 	return s
 }
 
-// fold breaks a line of the script before words, so that each part but the last ends with a backslash.
+// fold breaks a script line at word boundaries, ending each part but the last with a backslash.
 func (s *script) fold(text string, from, to, width int) []string {
 	var parts []string
 	room := width - 2
@@ -96,7 +97,7 @@ func (s *script) fold(text string, from, to, width int) []string {
 		at := 0
 		for _, word := range s.words {
 			if word <= from || word >= to || text[word-1] != ' ' ||
-				strings.TrimSpace(text[from:word]) == "" { // its indentation stays with it
+				strings.TrimSpace(text[from:word]) == "" { // never break between the indentation and the first word
 				continue
 			}
 			if at > 0 && Width(text[from:word])+1 > room {
@@ -113,8 +114,8 @@ func (s *script) fold(text string, from, to, width int) []string {
 	return append(parts, text[from:to])
 }
 
-// Output lays out what a command printed: tables keep their columns, the logs of tools are shortened to what they say,
-// and of much the middle is left out, unless full is set.
+// Output lays out the output of a command, keeping table columns aligned. Unless full is set, log lines are reduced to
+// their messages and the middle of long output is omitted.
 func Output(text string, width int, full bool) (out []string) {
 	var lines []string
 	for line := range strings.Lines(text) {
@@ -138,10 +139,10 @@ func Output(text string, width int, full bool) (out []string) {
 	return out
 }
 
-// withoutSummaries leaves out sentences that repeat whole lines below them: kubectl drain sums up its errors, and then
-// lists them.
+// withoutSummaries removes lines that contain a complete later line. For example, kubectl drain summarizes its errors
+// and then lists them.
 func withoutSummaries(lines []string) (kept []string) {
-	const sentence, most = 40, 100 // chosen: longer than a row of a short table; what a person may have read
+	const sentence, most = 40, 100 // Heuristics: minimum length of a repeated line (longer than a short table row), and maximum number of lines to scan.
 	for i, said := range lines {
 		repeated := func(line string) bool {
 			return len(line) >= sentence && len(line) < len(said) && strings.Contains(said, line)
@@ -153,7 +154,7 @@ func withoutSummaries(lines []string) (kept []string) {
 	return kept
 }
 
-// Hang wraps a line; what does not fit is indented below it.
+// Hang wraps a line with a hanging indent.
 func Hang(line string, width int) []string {
 	if Width(line) <= width {
 		return []string{line}
@@ -166,12 +167,14 @@ func Hang(line string, width int) []string {
 	return Beside(indent, parts)
 }
 
-// least is how many lines are left out at the least: the note that says so takes one itself. chosen.
+// minOmittedLines is the smallest number of lines worth omitting. A heuristic: the note about the omission takes a line
+// itself.
 const least = 4
 
-// answer lays out lines that are no table. It leaves out the middle of many, since how it ended stands last.
+// formatPlainOutput lays out output lines that are not a table. It omits the middle of long output, because the outcome
+// is at the end.
 func answer(lines []string, width int, full bool) (laid []string) {
-	const most, last = 10, 3 // chosen: enough for an answer and its reason
+	const most, last = 10, 3 // Lines kept in total and from the end. A heuristic: enough for a result and its reason.
 	if !full {
 		lines = counted(lines)
 	}
@@ -185,7 +188,7 @@ func answer(lines []string, width int, full bool) (laid []string) {
 	return slices.Concat(laid[:most-last], []string{left}, laid[len(laid)-last:])
 }
 
-// counted counts what is said again and again.
+// collapseRepeats replaces repeated lines with one line and a count, if any line occurs at least three times.
 func counted(lines []string) []string {
 	var first []string
 	times, often := map[string]int{}, 0
@@ -204,10 +207,11 @@ func counted(lines []string) []string {
 	return first
 }
 
-// textLog is a line of zap's console format: time, level, place in the source, what it says, details.
+// textLog matches a line in zap's console format: time, level, source location, message and fields.
 var textLog = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\S+\s+(info|warn|error|fatal)\s+\S+\.go:\d+\s+([^{]*)`)
 
-// withoutLogs shortens what tools log to what it says. Where they print something else, too, only trouble is left.
+// condenseLogs reduces structured log lines to level, message and error. Info and debug lines are dropped unless there
+// is no other output.
 func withoutLogs(lines []string) []string {
 	var all, trouble []string
 	for _, line := range lines {
@@ -215,7 +219,7 @@ func withoutLogs(lines []string) []string {
 		if parts := textLog.FindStringSubmatch(line); parts != nil {
 			log.Level, log.Msg = parts[1], strings.TrimSpace(parts[2])
 		} else {
-			_ = json.Unmarshal([]byte(line), &log) // most lines are no JSON, and no log
+			_ = json.Unmarshal([]byte(line), &log) // Most lines are not JSON logs, so errors are ignored.
 		}
 		if log.Level != "" {
 			line = strings.TrimSuffix(log.Level+": "+log.Msg+": "+log.Error, ": ")
@@ -231,14 +235,14 @@ func withoutLogs(lines []string) []string {
 	return trouble
 }
 
-// gap is what stands between two columns at the least: a single space may be part of a heading.
+// columnGap is the minimum separator between table columns. A single space may be part of a header.
 const gap = "  "
 
-// underline is the second line of a table in the output of kubectl describe.
+// underline matches the dashed line below a table header in kubectl describe output.
 var underline = regexp.MustCompile(`^ *(-+ +)+-+$`)
 
-// tableOf takes apart the table with which lines begin, as kubectl prints it or etcdctl draws it. Its cells have the
-// space or the border around them. nil: lines begin with none.
+// parseTable splits the kubectl or etcdctl table at the start of lines into cells, which keep their padding and
+// borders. It returns nil if lines do not start with a table.
 func tableOf(lines []string) (rows [][]string) {
 	bordered := strings.HasPrefix(lines[0], "+--")
 	underlined := len(lines) > 1 && underline.MatchString(lines[1])
@@ -270,7 +274,7 @@ func capitals(line string) bool {
 	return line == strings.ToUpper(line) && line != strings.ToLower(line)
 }
 
-// cut takes a line apart where columns start; nil if something reaches over the edge of its column.
+// splitRow splits a line at the given column offsets. It returns nil if a cell overflows its column.
 func cut(text string, starts []int) (row []string) {
 	line := []rune(text)
 	for i, start := range starts {
@@ -286,21 +290,22 @@ func cut(text string, starts []int) (row []string) {
 	return row
 }
 
-// seldom are headings of columns that rarely matter, those first that matter least.
+// droppableColumns lists the headers of the columns that are dropped when a table is too wide, least important first.
 var seldom = strings.Split("NOMINATED NODE|READINESS GATES|KERNEL-VERSION|OS-IMAGE|CONTAINER-RUNTIME|EXTERNAL-IP|"+
 	"INTERNAL-IP|SELECTOR|NODE SELECTOR|IMAGES|CONTAINERS|ATTACHER|"+digest+"|IP|FROM|AGE|RESTARTS|TYPE|LAST SEEN|"+
 	"DOWNGRADE ENABLED|DOWNGRADE TARGET VERSION|PERCENTAGE NOT IN USE|IN USE|QUOTA|STORAGE VERSION|ERRORS|ID|"+
 	"IS LEARNER|RAFT APPLIED INDEX|PEER ADDRS|VERSION|ROLES", "|")
 
-// digest stands for the heading of names that nobody gave, as those of VolumeAttachments.
+// digestColumn is a pseudo-header for a column of generated hash names, such as those of VolumeAttachments.
 const digest = "digest"
 
 var digests = regexp.MustCompile("[0-9a-f]{32}")
 
-// narrow is how narrow a column of sentences may get. chosen.
+// minProseWidth is the minimum width of a column of wrapped text. A heuristic for readability.
 const narrow = 24
 
-// table lays out a table. Where it is too wide, columns are left out, and sentences in the last one are wrapped.
+// formatTable lays out a table. If it is too wide, unimportant columns are dropped and text in the last column is
+// wrapped.
 func table(rows [][]string, width int, full bool) (lines []string) {
 	all, last := len(rows), len(rows[0])-1
 	if !full {
@@ -315,7 +320,7 @@ func table(rows [][]string, width int, full bool) (lines []string) {
 		if digests.MatchString(rows[1][c]) {
 			return digest
 		}
-		return strings.Trim(cmp.Or(strings.Trim(rows[0][c], "+-"), rows[1][c]), " |") // the second, below a border
+		return strings.Trim(cmp.Or(strings.Trim(rows[0][c], "+-"), rows[1][c]), " |") // In a bordered table, the header is the second row.
 	}
 	for _, title := range seldom {
 		for c := range rows[0] {
@@ -336,9 +341,9 @@ func table(rows [][]string, width int, full bool) (lines []string) {
 	return lines
 }
 
-// telling chooses the rows of a long table: its heading, and those whose objects are in a seldom condition first.
+// selectRows shortens a long table. It keeps the header and prefers rows with an uncommon status.
 func telling(rows [][]string) (shown [][]string) {
-	const most = 16 // chosen: the nodes of a cluster that one draws on paper
+	const most = 16 // Maximum number of rows. A heuristic: the node count of a small cluster.
 	if len(rows) <= most+least {
 		return rows
 	}
@@ -357,7 +362,7 @@ func telling(rows [][]string) (shown [][]string) {
 	return shown
 }
 
-// Foremost returns the indexes of so many things with the lowest ranks, in their order.
+// TopIndexes returns, in ascending order, the indexes of the count lowest-ranked items among the first all items.
 func Foremost(count, all int, rank func(i int) int) []int {
 	order := make([]int, all)
 	for i := range order {

@@ -10,66 +10,67 @@ import (
 	"ksim/sim"
 )
 
-// Film is a run as data for the script, and for ksim run -o film: what there was, and when each became something else.
-// Times are in seconds. Its parts are lists, not maps by name, so that thousands of pods stay small.
+// Film is the playback data of a run, used by the page script and by "ksim run -o film". It lists the machines, pods
+// and probes with their state changes. Times are in seconds. It uses lists rather than maps so that thousands of pods
+// stay compact.
 type Film struct {
-	Name     string              `json:"name,omitempty"` // this one and those down to the seed come with the story
+	Name     string              `json:"name,omitempty"` // Name, Title, Cluster and Seed are set by AddStory
 	Title    string              `json:"title,omitempty"`
 	Cluster  string              `json:"cluster,omitempty"`
 	Seed     uint64              `json:"seed,omitempty"`
 	Length   float64             `json:"length"`
-	Acts     []moment            `json:"acts"` // of the outside world
+	Acts     []moment            `json:"acts"` // the scenario's steps and user commands
 	Machines []machine           `json:"machines"`
-	Leaders  map[string][]moment `json:"leaders"` // by component: the machines that lead, "" for none
+	Leaders  map[string][]moment `json:"leaders"` // leader changes by component: the leading machines, or "" for none
 	Pods     []pod               `json:"pods"`
-	Waits    []bar               `json:"waits"` // for a node, and the setting
+	Waits    []bar               `json:"waits"` // timeouts that elapsed for each node, with the setting that controls them
 	Probes   []probe             `json:"probes"`
-	Story    []scene             `json:"story,omitempty"` // a page has it as text
+	Story    []scene             `json:"story,omitempty"` // omitted in HTML pages, which contain the timeline as text
 }
 
 type machine struct {
 	Name   string   `json:"name"`
 	Zone   string   `json:"zone,omitempty"`
-	Does   string   `json:"does,omitempty"`   // if it is no Node: etcd
-	Power  []moment `json:"power"`            // up, down
-	Ready  []moment `json:"ready,omitempty"`  // of its Node: True, False, Unknown, Deleted; none: it is no Node
-	Cordon []moment `json:"cordon,omitempty"` // cordoned, ""
+	Does   string   `json:"does,omitempty"`   // role of a machine that is not a Node, such as "etcd"
+	Power  []moment `json:"power"`            // power state changes: "up" or "down"
+	Ready  []moment `json:"ready,omitempty"`  // Node status changes (True, False, Unknown, Deleted); empty if the machine is not a Node
+	Cordon []moment `json:"cordon,omitempty"` // cordon changes: "cordoned" or ""
 }
 
 type pod struct {
 	Name     string      `json:"name"`
 	Workload string      `json:"workload"`
 	Hue      int         `json:"hue,omitempty"`
-	System   bool        `json:"system,omitempty"` // it belongs to the cluster itself
-	Node     string      `json:"node"`             // "" if it never had one
-	On       float64     `json:"on"`               // when it was assigned to the node
+	System   bool        `json:"system,omitempty"` // the pod is in kube-system
+	Node     string      `json:"node"`             // "" if the pod was never scheduled
+	On       float64     `json:"on"`               // when the pod was bound to the node
 	Gone     float64     `json:"gone,omitempty"`
-	Replaces string      `json:"replaces,omitempty"` // the pod whose place it took
+	Replaces string      `json:"replaces,omitempty"` // name of the pod that this one replaced
 	Moments  []podMoment `json:"is"`
 }
 
 type probe struct {
 	Name string `json:"name"`
-	Bars []bar  `json:"bars"` // when requests failed, or none was sent
+	Bars []bar  `json:"bars"` // intervals in which requests failed or none were sent
 }
 
-// scene is an entry of the story: its time, its subject, the lines ([tone, text]), and the command that did it, if one
-// did.
+// filmScene is a timeline entry: time, subject, lines as [tone, text] pairs, and the command that caused it, if any.
 type scene [4]any
 
-// moment is a time and what begins then.
+// timedValue is a time and the value that takes effect at that time.
 type moment [2]any
 
-// podMoment is a time, what kubectl shows as the pod's status from then on, and 1 if it gets requests.
+// podStatusChange holds a time, the pod status that kubectl shows from then on, and 1 if the pod is ready.
 type podMoment [3]any
 
-// bar is from when, until when, what kind of thing was so, in short and in full.
+// timelineBar is an interval drawn on the timeline: start, end, category, short label and full description.
 type bar [5]any
 
-// hues is how many colours tell workloads apart. chosen: more look alike; names stand in the bars.
+// hueCount is the number of colors used for workloads. A heuristic: more would look alike, and the bars are labeled
+// anyway.
 const hues = 8
 
-// FilmOf returns a run as data, without its story.
+// NewFilm returns the playback data of a run, without the timeline text.
 func FilmOf(run *story.Run) *Film {
 	f := &Film{Length: run.Duration.Seconds(), Leaders: map[string][]moment{}, Acts: []moment{}, Machines: []machine{},
 		Pods: []pod{}, Waits: []bar{}, Probes: []probe{}}
@@ -164,7 +165,7 @@ func (m *machine) addState(kind story.ChangeKind, state moment) {
 	}
 }
 
-// stateNames are the values by which page.js knows the states of machines and nodes.
+// stateNames maps machine and node states to the strings that page.js expects.
 var stateNames = map[story.State]string{
 	story.MachineUp:    "up",
 	story.MachineDown:  "down",
@@ -175,7 +176,7 @@ var stateNames = map[story.State]string{
 	story.NodeCordoned: "cordoned",
 }
 
-// Tell adds the story to the film of a run.
+// AddStory adds the run's metadata and timeline text to the film, and returns f.
 func (f *Film) Tell(run *story.Run) *Film {
 	f.Name, f.Title, f.Cluster, f.Seed = run.Name, run.Title, run.Cluster, run.Seed
 	opening := [][2]string{}

@@ -1,13 +1,12 @@
-// Package pages writes runs as HTML pages: the timeline drawn, the story beside it, and the cluster as it was at any
+// Package pages renders runs as HTML pages with a graphical timeline, the event narrative, and the cluster state at any
 // moment.
 //
-// It leaves out judging and telling runs: it gets a story.Run and shows it. A page is one file that loads nothing. Its
-// text stands in the HTML itself; the script adds the control that moves through time.
+// It only displays a story.RunRecord; it does not evaluate expectations or word events. A page is a single file that
+// loads no resources. Its text is in the HTML itself, and the script only adds the time slider.
 //
-// What always holds: the same run gives the same page, and whatever a scenario has written into names, messages and
-// output is text, never markup.
+// The same run always gives the same page. Names, messages and output from a scenario are always escaped.
 //
-// Start reading at HTML, then page.html. film is the data that the script shows.
+// Start reading at HTML, then page.html. Film is the data that the script displays.
 package pages
 
 import (
@@ -34,18 +33,18 @@ var parts string
 //go:embed page.css
 var Style string
 
-// Script draws a run from its Film, and moves through its time.
+// Script is the JavaScript that draws a Film and implements the time slider.
 //
 //go:embed page.js
 var Script string
 
-// Reel is a run as a page shows it, with a control for the time.
+// RunView is the template data for one run: the run and its playback data.
 type Reel struct {
 	*story.Run
 	Film *Film
 }
 
-// NewReel makes the reel of a run.
+// NewRunView returns the template data for a run.
 func NewReel(run *story.Run) *Reel { return &Reel{Run: run, Film: FilmOf(run)} }
 
 // HTML writes a page with one or more runs.
@@ -57,7 +56,8 @@ func HTML(w io.Writer, runs []*story.Run) error {
 	return Fill(w, `{{template "runs" .}}`, nil, all)
 }
 
-// Fill writes a page from its markup, which may use all parts and functions of the other pages, and more functions.
+// Render executes the template markup with data. The markup may use the shared templates and functions of all pages,
+// plus the functions in more.
 func Fill(w io.Writer, markup string, more template.FuncMap, data any) error {
 	all := template.Must(template.New("").Funcs(template.FuncMap(story.Asked)).Funcs(functions).Funcs(more).Parse(parts))
 	return template.Must(all.Parse(markup)).Execute(w, data)
@@ -79,19 +79,19 @@ var functions = template.FuncMap{
 	"command":  func(s *runner.StepResult) string { return strings.Join(layout.Command(s.Command, 1000), "\n") },
 }
 
-// output is what a command printed.
+// commandOutput is the output of a command, prepared for display.
 type output struct {
 	Text  string
 	Lines int
 	Last  string
-	Long  bool // so long that a reader opens it
-	Table bool // its lines cannot be wrapped
+	Long  bool // the output is long and is collapsed by default
+	Table bool // the output has columns and must not be wrapped
 }
 
 var columns = regexp.MustCompile(`\S {2,}\S`)
 
 func outputOf(s *runner.StepResult) *output {
-	const short, shortTable, most = 8, 25, 1000 // chosen: an answer is seen at once; nobody reads more than most
+	const short, shortTable, most = 8, 25, 1000 // Line limits, all heuristics: plain text and tables shown expanded, and the maximum kept at all.
 	text := strings.Trim(strings.Join(s.Screen, ""), "\n")
 	if text == "" {
 		return nil
@@ -111,7 +111,7 @@ func outputOf(s *runner.StepResult) *output {
 	return o
 }
 
-// section is a part of a lesson: its paragraphs ("text"), a "heading", "code", or a list ("item", "numbered").
+// lessonSection is a run of Markdown blocks of one kind: "text", "heading", "code", "item" or "numbered".
 type section struct {
 	Kind  string
 	Lines []string

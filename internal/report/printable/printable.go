@@ -1,11 +1,10 @@
-// Package printable makes text of unknown origin safe to show. Names, lessons, messages and what commands print may
-// hold escape sequences that clear a screen, hide text or reorder it: they are written out, as \x1b or \u202e, and
-// never obeyed.
+// Package printable makes untrusted text safe to display. Names, lessons, messages and command output may contain
+// escape sequences that clear the screen, or hide or reorder text. These are escaped, as in \x1b or \u202e.
 //
-// It leaves out judging words: a lesson may still say "pass". What always holds: what it returns has no control
-// characters but new lines and tabs, and no invisible ones; safe text comes back as it was.
+// Results contain no invisible characters and no control characters except newlines and tabs. Safe text is returned
+// unchanged. The wording is not checked: a lesson may still say "pass".
 //
-// Everything that ksim prints passes a Writer. Reports are cleaned before they are laid out, by Clean.
+// All ksim output goes through a Writer. Reports are sanitized with Clean before they are laid out.
 package printable
 
 import (
@@ -21,7 +20,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Text returns the text with control characters and invisible ones written out. New lines and tabs stay.
+// Text escapes the control and invisible characters in text, except newlines and tabs.
 func Text(text string) string {
 	if plain(text) {
 		return text
@@ -31,7 +30,7 @@ func Text(text string) string {
 		var r rune
 		r, size = utf8.DecodeRuneInString(text[i:])
 		switch {
-		case r == '\r' && strings.HasPrefix(text[i+1:], "\n"): // the end of a line, as some editors write it
+		case r == '\r' && strings.HasPrefix(text[i+1:], "\n"): // Drop the CR of a CRLF line ending.
 		case r == utf8.RuneError && size == 1:
 			fmt.Fprintf(&b, `\x%02x`, text[i])
 		case visible(r):
@@ -39,7 +38,7 @@ func Text(text string) string {
 		case r < ' ':
 			fmt.Fprintf(&b, `\x%02x`, r)
 		default:
-			for _, unit := range utf16.Encode([]rune{r}) { // as JSON has it
+			for _, unit := range utf16.Encode([]rune{r}) { // escape as UTF-16, like JSON
 				fmt.Fprintf(&b, `\u%04x`, unit)
 			}
 		}
@@ -47,7 +46,7 @@ func Text(text string) string {
 	return b.String()
 }
 
-// plain reports whether text has nothing but what nearly all text consists of.
+// isPlainASCII reports whether text contains only printable ASCII, newlines and tabs.
 func plain(text string) bool {
 	for i := range len(text) {
 		if c := text[i]; (c < ' ' || c > '~') && c != '\n' && c != '\t' {
@@ -57,19 +56,20 @@ func plain(text string) bool {
 	return true
 }
 
-// visible reports whether a screen shows the character instead of obeying it.
+// isVisible reports whether a terminal displays r instead of interpreting or hiding it. Newlines and tabs count as
+// visible.
 func visible(r rune) bool {
 	return r == '\n' || r == '\t' ||
 		unicode.IsGraphic(r) && !unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
 
-// Line is Text for what stands on one line: new lines and tabs become spaces.
+// Line is like Text, but also replaces newlines and tabs with spaces.
 func Line(text string) string {
 	return strings.NewReplacer("\n", " ", "\t", " ").Replace(Text(text))
 }
 
-// Clean brings every string of a value that v points to into the form of Line, or of Text in fields that have the tag
-// `text:"lines"`. A field with `text:"-"` is left as it is.
+// Clean sanitizes every string reachable from the pointer v with Line, or with Text for fields tagged `text:"lines"`.
+// Fields tagged `text:"-"` are skipped.
 func Clean(v any) { clean(reflect.ValueOf(v).Elem(), Line) }
 
 func clean(v reflect.Value, form func(string) string) {
@@ -99,10 +99,10 @@ func clean(v reflect.Value, form func(string) string) {
 	}
 }
 
-// colour is a sequence that only changes how text looks; those that reports use.
+// allowedStyle matches the ANSI style sequences that reports use.
 var colour = regexp.MustCompile("\x1b\\[(?:0|1|2|31|32|1;33)m")
 
-// Writer passes on what Text makes of what is written to it. The colours of reports pass.
+// Writer sanitizes its input with Text and writes it to To. The color codes used by reports are passed through.
 type Writer struct{ To io.Writer }
 
 func (w *Writer) Write(p []byte) (int, error) {
@@ -123,7 +123,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Quoted returns a word as one types it in a shell: in quotes, if it needs them.
+// ShellQuote quotes word for bash if necessary.
 func Quoted(word string) string {
 	if quoted, err := syntax.Quote(word, syntax.LangBash); err == nil {
 		return quoted

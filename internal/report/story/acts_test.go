@@ -13,7 +13,7 @@ import (
 	"ksim/sim"
 )
 
-// actsRun is a run in which a zone is crashed, links are cut and the zones' state is told.
+// newFaultRun returns a run with a partition, an isolated zone and a zone state change.
 func actsRun() *Run {
 	run := &Run{Name: "acts", Source: "acts", Seed: 1, Duration: 3 * time.Minute, Passed: true,
 		Steps: []runner.StepResult{{Name: "cut", Command: "fault partition worker-1,worker-2 cp-1", T: time.Minute},
@@ -85,7 +85,7 @@ func TestWhatAStepDidIsToldWithItAndNotWithTheNextAtTheSameTime(t *testing.T) {
 	assert.Empty(t, scenes[1].Lines)
 }
 
-// A script that waits between its faults: each is told when it happens.
+// If a script sleeps between faults, each fault is reported at its own time.
 func TestAFaultLaterInAStepIsAnActOfItsOwn(t *testing.T) {
 	run := &Run{Name: "acts", Seed: 1, Duration: 3 * time.Minute, Passed: true, Steps: []runner.StepResult{
 		{Name: "power cuts", Command: "fault crash zone/a; sleep 1m; fault crash zone/b; sleep 1m", T: time.Second,
@@ -140,9 +140,9 @@ func TestWhatHappensToManyNodesAlikeIsToldOnce(t *testing.T) {
 	assert.NotContains(t, text.String(), "worker-7")
 }
 
-// A step that waited for something was typed at that very moment, and its time is rounded.
+// A step that waited for a condition starts at the same instant as the condition's event, and its time is rounded.
 func TestStepStandsBelowWhatItWaitedFor(t *testing.T) {
-	for _, rest := range []time.Duration{100, 900} { // ns
+	for _, rest := range []time.Duration{100, 900} { // nanosecond offsets that round down and up
 		at := time.Minute + rest
 		run := &Run{Name: "when", Duration: 2 * time.Minute, Passed: true,
 			Steps: []runner.StepResult{{Name: "scale", Command: "kubectl scale", T: at.Round(time.Microsecond), Event: 2}},
@@ -190,7 +190,7 @@ func TestWhenAPendingPodGetsItsNodeIsToldThen(t *testing.T) {
 		"8:20 web-7c9d-new: assigned to worker-1"}, told)
 }
 
-// kubeadm tries a cluster with a Job before it upgrades it. A reader wants to hear of that Job only if it fails.
+// kubeadm runs a health check Job before an upgrade. The timeline mentions that Job only if it fails.
 func TestHealthCheckOfAnUpgradeIsToldOnlyIfItFails(t *testing.T) {
 	const job, pod = "job/kube-system/upgrade-health-check-17", "pod/kube-system/upgrade-health-check-17-abcde"
 	run := &Run{Name: "upgrade", Duration: time.Minute, Passed: true, Trace: []sim.Event{
@@ -204,7 +204,7 @@ func TestHealthCheckOfAnUpgradeIsToldOnlyIfItFails(t *testing.T) {
 	assert.Len(t, Tell(run), 1)
 }
 
-// While kubeadm replaces etcd, its member ends and starts: that is no news. One that ends by itself later is.
+// An etcd member's restart during a kubeadm upgrade is not reported, but a later unexpected stop is.
 func TestAnUpgradeIsToldInOneSentence(t *testing.T) {
 	run := &Run{Duration: 10 * time.Minute}
 	add := func(s int, e sim.Event) {

@@ -16,24 +16,24 @@ import (
 	"ksim/sim/hardware"
 )
 
-// This file finds the faults behind an effect. It is not enough that a fault is on the same machine: a wrong clock does
-// not explain a lost quorum. If no fault is known to be the cause, none is named.
+// This file attributes symptoms to faults. Being on the same machine is not enough: clock skew does not explain a lost
+// quorum. If no fault is known to be the cause, none is reported.
 
-// symptom is something on a machine that does not work.
+// symptom describes something on a machine that is not working.
 type symptom struct {
 	machine string
-	program string // the program that must run for it to work, if any
+	program string // the program that the failing function depends on, if any
 	since   sim.Time
-	event   sim.EventID // the event that began it, or 0 if that is unknown
+	event   sim.EventID // the event that started the symptom, or 0 if unknown
 	// plausible reports whether a fault can lead to the symptom. It may be nil.
 	plausible func(hardware.Fault) bool
 }
 
-// blame returns the fault that explains a symptom, or nil. It takes the first of these:
+// blame returns the fault that explains a symptom, or nil. It uses the first rule that applies:
 //
 //  1. the symptom's program is stopped or paused;
-//  2. the trace leads from the symptom's event to a fault that still lasts;
-//  3. the trace leads to no fault, and the machine has exactly one older fault that is a plausible cause;
+//  2. the trace leads from the symptom's event to a fault that is still active;
+//  3. the trace leads to no fault, and the machine has exactly one earlier fault that is a plausible cause;
 //  4. a fault halts the whole machine.
 func (d *diagnosis) blame(s symptom) *Trouble {
 	current := d.currentFaults(s.machine)
@@ -92,16 +92,16 @@ func (d *diagnosis) findFault(machine string, matches func(hardware.Fault) bool)
 	return nil
 }
 
-// troubleFor returns the first Trouble that reports one of the given faults of a machine, or nil.
+// problemFor returns the first Problem that reports one of the given faults of a machine, or nil.
 func (d *diagnosis) troubleFor(machine string, faults []hardware.Fault) *Trouble {
 	return d.findFault(machine, func(reported hardware.Fault) bool {
 		return slices.ContainsFunc(faults, func(f hardware.Fault) bool { return sharedForm(f).Equal(reported) })
 	})
 }
 
-// injectedBy returns the fault that an event caused, or nil if it caused none or the fault is over.
+// injectedBy returns the fault that an event injected, or nil if it injected none or the fault has ended.
 func (d *diagnosis) injectedBy(e *sim.Event) *Trouble {
-	machine := strings.Split(e.Object+"/", "/")[1] // machine/cp-1, process/cp-1/etcd
+	machine := strings.Split(e.Object+"/", "/")[1] // e.Object has the form machine/cp-1 or process/cp-1/etcd
 	return d.findFault(machine, func(f hardware.Fault) bool {
 		if f.Kind == hardware.FaultEtcdFailing { // The member was killed and has not come back.
 			return e.Object == "process/"+machine+"/etcd"
@@ -110,8 +110,8 @@ func (d *diagnosis) injectedBy(e *sim.Event) *Trouble {
 	})
 }
 
-// origin returns the injected fault or typed command that an event goes back to. known is false if there is none, or
-// if the diagnosis must not reveal causes.
+// origin returns the injected fault or user command that is the root cause of an event. known is false if there is
+// none, or if the diagnosis must not reveal causes.
 func (d *diagnosis) origin(id sim.EventID) (origin sim.Event, known bool) {
 	if !d.findCauses {
 		return sim.Event{}, false
@@ -119,7 +119,7 @@ func (d *diagnosis) origin(id sim.EventID) (origin sim.Event, known bool) {
 	return Origin(d.run.Log, id)
 }
 
-// trigger describes an event that origin returned: the command that was typed, or else the event's message.
+// describeTrigger describes a root-cause event by its command line, or else by its message.
 func trigger(origin *sim.Event) string { return cmp.Or(FirstLine(origin.Name), origin.Message) }
 
 // latest returns the last event about an object that has one of the given reasons and is not after until, or nil.
@@ -206,10 +206,10 @@ func (d *diagnosis) blameRequests(outage *runner.Spell) []*Trouble {
 	return causes
 }
 
-// notReadyEvent returns the event with which a node became NotReady, or 0 if it is Ready.
+// notReadyEvent returns the event that marked a node NotReady, or 0 if the node is Ready.
 func (d *diagnosis) notReadyEvent(node string) sim.EventID {
 	current := d.At(NodeChange, node, never)
-	e := d.latest("node/"+node, current.T.Add(time.Second), "NodeNotReady") // Later reports may never reach the API.
+	e := d.latest("node/"+node, current.T.Add(time.Second), "NodeNotReady") // Later status updates may never reach the API server.
 	if e == nil || current.State == NodeReady {
 		return 0
 	}
@@ -249,13 +249,13 @@ func (d *diagnosis) blamePods(pods []*PodLife) []*Trouble {
 	return allOrNone(causes)
 }
 
-// scaledToZero reports whether the workloads behind a Service were deleted or scaled to zero. Then its requests
-// fail for that reason, whatever has happened to its last pods.
+// scaledToZero reports whether the workloads behind a Service were deleted or scaled to zero. If so, that explains its
+// failing requests, regardless of what happened to its last pods.
 func (d *diagnosis) scaledToZero(service string) bool {
 	if d.run.History == nil {
 		return false
 	}
-	service, _, _ = strings.Cut(service, ":") // its port
+	service, _, _ = strings.Cut(service, ":") // strip the port
 	in, name, found := strings.Cut(service, "/")
 	if !found {
 		in, name = corev1.NamespaceDefault, service

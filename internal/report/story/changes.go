@@ -10,23 +10,23 @@ import (
 // ChangeKind identifies the property that a Change is about.
 type ChangeKind int
 
-// The kinds of changes. The comments say what Change.Name names, and which field holds the new value.
+// The kinds of changes. Each comment gives what Change.Name refers to, and which field holds the new value.
 const (
-	PowerChange      ChangeKind = iota + 1 // a machine; State
-	FaultChange                            // a machine; Faults
-	AddressChange                          // a machine; Addresses
-	NodeChange                             // a Node; State
-	CordonChange                           // a Node; State
-	APIServerChange                        // a machine; State
-	LeaderChange                           // "etcd" or a component that uses leader election; Leaders
-	LostWritesChange                       // "etcd"; LostWrites
-	RestoreChange                          // a pod that an etcd restore brought back; ResourceVersion
+	PowerChange      ChangeKind = iota + 1 // Name is a machine; the value is in State
+	FaultChange                            // Name is a machine; the value is in Faults
+	AddressChange                          // Name is a machine; the value is in Addresses
+	NodeChange                             // Name is a Node; the value is in State
+	CordonChange                           // Name is a Node; the value is in State
+	APIServerChange                        // Name is a machine; the value is in State
+	LeaderChange                           // Name is "etcd" or a component that uses leader election; the value is in Leaders
+	LostWritesChange                       // Name is "etcd"; the value is in LostWrites
+	RestoreChange                          // Name is a pod brought back by an etcd restore; the value is in ResourceVersion
 )
 
 // State is the state of a machine, a Node or an API server.
 type State int
 
-// The states, grouped by the kind of change that has them.
+// The states, grouped by the ChangeKind that uses them.
 const (
 	NoState State = iota // nothing was recorded; in a CordonChange, the Node is schedulable
 
@@ -36,7 +36,7 @@ const (
 	NodeReady    // the Ready condition is True
 	NodeNotReady // the Ready condition is False
 	NodeUnknown  // the Ready condition is Unknown or missing
-	NodeDeleted  // the API no longer has the Node
+	NodeDeleted  // the Node object was deleted
 
 	NodeCordoned
 
@@ -44,7 +44,7 @@ const (
 	APIServerNotReady
 )
 
-// Unknown replaces the name of a leader in a drill, where the learner must find it out.
+// HiddenLeader replaces the name of a leader in a drill, where the learner has to find it out.
 const Unknown = "?"
 
 // Change records that a property of the cluster's true state got a new value. Kind determines which field holds it.
@@ -55,9 +55,9 @@ type Change struct {
 
 	State           State
 	Faults          hardware.Faults
-	Addresses       []string // the shared addresses that the machine holds
-	Leaders         []string // all that believe they lead; a paused leader may not know that it was replaced
-	LostWrites      int64    // the total of acknowledged writes that etcd has lost
+	Addresses       []string // the virtual IPs that the machine holds
+	Leaders         []string // all instances that believe they are the leader; a paused leader may not know that it was replaced
+	LostWrites      int64    // total number of acknowledged writes that etcd has lost
 	ResourceVersion string
 }
 

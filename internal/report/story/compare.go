@@ -12,27 +12,27 @@ import (
 	"ksim/sim"
 )
 
-// Comparison is what two tries of a session have in common, and what differs.
+// Comparison describes the similarities and differences between two attempts in a session.
 type Comparison struct {
 	A, B     *Run
 	Outcomes []Compared
 	Story    []Pair
 }
 
-// Compared is a figure of both runs.
+// MetricPair holds the values of one metric in both runs.
 type Compared struct {
 	Name string
 	Unit string
 	A, B Amount
 }
 
-// Pair is an entry of the story as both runs have it; nil: only the other has it.
+// ScenePair is a timeline entry matched across two runs. A or B is nil if only the other run has the entry.
 type Pair struct {
 	A, B     *Scene
-	T        time.Duration // when it first happened
-	Act      bool          // the outside world did it
-	Headline string        // one sentence: who, and the first that is told
-	Differs  string        // in what; "": it is chance
+	T        time.Duration // the earlier of the two entries' times
+	Act      bool          // the entry is a scenario step or user command
+	Headline string        // one-line summary: the subject and the entry's first line
+	Differs  string        // how the runs differ here; "" if only by random variation
 }
 
 // Compare finds what differs between two runs of one scenario.
@@ -40,7 +40,7 @@ func Compare(a, b *Run) *Comparison {
 	c := &Comparison{A: a, B: b}
 	inA, inB := measure(a), measure(b)
 	for _, figure := range comparableFigures(inB, inA) {
-		absent := &Outcome{Amount: Amount{None: didNotHappen}} // as a workload that only one of the runs has
+		absent := &Outcome{Amount: Amount{None: didNotHappen}} // used for a metric that one run lacks, such as that of a workload only the other run has
 		ofA, ofB := cmp.Or(findFigure(inA, figure.id()), absent), cmp.Or(findFigure(inB, figure.id()), absent)
 		if !ofA.trivial() || !ofB.trivial() {
 			c.Outcomes = append(c.Outcomes, Compared{Name: figure.Name, Unit: figure.Unit, A: ofA.Amount, B: ofB.Amount})
@@ -50,12 +50,12 @@ func Compare(a, b *Run) *Comparison {
 	return c
 }
 
-// First returns the first entry of the story in which the runs differ, nil if there is none.
+// FirstDifference returns the first timeline entry in which the runs differ, or nil.
 func (c *Comparison) First() *Pair {
 	return first(c.Story, func(p *Pair) bool { return p.Differs != "" })
 }
 
-// Differs reports whether the figures differ by more than chance brings.
+// Differs reports whether the two values differ by more than random variation.
 func (c *Compared) Differs() bool {
 	apart, least := math.Abs(c.A.Value-c.B.Value), noticeable.Seconds()
 	if c.Unit == unitCount {
@@ -64,12 +64,12 @@ func (c *Compared) Differs() bool {
 	return c.A.None != c.B.None || apart > least
 }
 
-// noticeable is from when on a difference in time is one. chosen: heartbeats come every ten seconds, so chance alone
-// makes that much.
+// timingTolerance is the largest time difference attributed to random variation. A heuristic: heartbeats are ten
+// seconds apart, which alone causes that much jitter.
 const noticeable = 10 * time.Second
 
-// pair finds the entries of two stories that tell the same. The first of a kind in one is the first of that kind in the
-// other.
+// matchScenes pairs up the equivalent entries of two timelines. The nth entry with a given key in one is matched with
+// the nth in the other.
 func (c *Comparison) pair(a, b []Scene) {
 	a, b = apart(a), apart(b)
 	left := map[string][]*Scene{}
@@ -106,7 +106,8 @@ func pairOf(a, b *Scene) Pair {
 	return p
 }
 
-// apart takes entries apart that tell of several probes: in the other run they may not have fared alike.
+// splitByProbe splits entries that cover several probes into one entry per probe, because the probes may behave
+// differently in the other run.
 func apart(scenes []Scene) []Scene {
 	var all []Scene
 	for _, s := range scenes {
@@ -121,7 +122,8 @@ func apart(scenes []Scene) []Scene {
 	return all
 }
 
-// within reports whether another story tells all of this at the same time, as parts of other entries.
+// isCoveredBy reports whether every event of the scene also appears, at about the same time, in some entry of another
+// timeline.
 func (s *Scene) within(story []Scene) bool {
 	missing := func(e *sim.Event) bool {
 		return first(story, func(o *Scene) bool { return o.find(e.Reason) != nil && (o.T-s.T).Abs() <= noticeable }) == nil
@@ -129,14 +131,14 @@ func (s *Scene) within(story []Scene) bool {
 	return len(s.events) > 0 && !s.Act && !slices.ContainsFunc(s.events, missing)
 }
 
-// about says what an entry of the story is about, in words that are the same with any seed.
+// matchKey returns a key for the scene's subject that does not depend on the seed.
 func (s *Scene) about() string {
 	switch {
 	case s.Act:
 		return "act " + cmp.Or(s.Step.Name, s.Step.Command)
 	case s.events == nil:
 		return fmt.Sprint(s.topic.name, s.Who, s.Lines[0].Tone)
-	case s.topic == &leadership: // chance decides whose turn it is
+	case s.topic == &leadership: // which instance becomes leader is random
 		return "leadership " + s.events[0].Object + " " + s.events[0].How
 	case s.topic == &etcdGroup, s.topic == &plain:
 		return s.topic.name + " " + s.events[0].Reason
@@ -144,7 +146,7 @@ func (s *Scene) about() string {
 	return s.topic.name + " " + s.Who
 }
 
-// difference says in what the runs differ here, "" if it is no more than chance brings.
+// difference describes how the runs differ in this entry, or returns "" if only by random variation.
 func (p *Pair) difference() string {
 	switch {
 	case p.B == nil:
@@ -170,13 +172,13 @@ func (p *Pair) difference() string {
 	return strings.Join(said, "; ")
 }
 
-// Tally says how many pods there are from a time on.
+// PodCount holds the numbers of pods from time T on.
 type Tally struct {
 	T                   sim.Time
-	There, Ready, Alive int // not marked for deletion; ready in the API; ready, and their containers really run
+	There, Ready, Alive int // pods not marked for deletion; pods ready according to the API; ready pods whose containers actually run
 }
 
-// Tallies returns how many of some pods there were, whenever that changed, oldest first.
+// PodCounts returns the counts of the given pods at every time they may have changed, oldest first.
 func (s *States) Tallies(pods []*PodLife) []Tally {
 	changes := map[sim.Time]Tally{}
 	for _, p := range pods {
@@ -204,7 +206,7 @@ func (s *States) Tallies(pods []*PodLife) []Tally {
 	}
 	var all []Tally
 	sum := Tally{}
-	for _, t := range slices.Sorted(maps.Keys(changes)) { // any order: sorted
+	for _, t := range slices.Sorted(maps.Keys(changes)) { // any order: the keys are sorted
 		sum = sum.plus(changes[t], 1)
 		sum.T = t
 		all = append(all, sum)
@@ -217,26 +219,27 @@ func (p *PodLife) readyAt(t sim.Time) bool {
 	return len(states) > 0 && states[len(states)-1].Ready
 }
 
-// alive reports whether a pod is ready, and its containers really run.
+// isServing reports whether a pod is ready at time t and its containers are actually running.
 func (s *States) alive(p *PodLife, t sim.Time) bool { return p.readyAt(t) && s.Back(p.Name, p.Node, t) }
 
 func (t Tally) plus(o Tally, times int) Tally {
 	return Tally{t.T, t.There + times*o.There, t.Ready + times*o.Ready, t.Alive + times*o.Alive}
 }
 
-// Recovery says since when all has been well in a run, to its end; Never: it is not at its end.
+// Recovery holds the times from which a run stayed healthy until its end. A time is Never if the run did not recover.
 type Recovery struct {
-	Users        time.Duration // every request succeeds
-	Applications time.Duration // every workload has its pods, but for those that are replaced at once
-	Cluster      time.Duration // nothing else is wrong either
-	All          time.Duration // and no pods come and go
-	Left         []*Trouble    // what is wrong at the end
+	Users        time.Duration // since when all requests succeed
+	Applications time.Duration // since when every workload has all its pods, ignoring immediate replacements
+	Cluster      time.Duration // since when the rest of the cluster is healthy too
+	All          time.Duration // since when, in addition, no pods are created or deleted
+	Left         []*Trouble    // the problems that remain at the end of the run
 }
 
-// replacing is how long a workload may lack a pod that is replaced at once. chosen: a pod starts in less.
+// replacementGrace is how long a workload may be short of a pod without counting as degraded. A heuristic: a pod starts
+// faster than this.
 const replacing = 5 * time.Second
 
-// Recovered finds out since when all has been well.
+// MeasureRecovery returns the times at which a run recovered.
 func Recovered(run *Run) *Recovery {
 	effects, faults := Troubles(run, run, false)
 	r := &Recovery{Left: append(faults, effects...)}
@@ -276,10 +279,10 @@ func Recovered(run *Run) *Recovery {
 	return r
 }
 
-// shortages returns when a workload had fewer working pods than it should have. That it has all of them for a moment,
-// as while a rollout swaps pods, does not end that.
+// shortages returns the intervals in which a workload had fewer working pods than desired. Reaching the desired count
+// briefly, as during a rollout, does not end an interval.
 func (s *States) shortages(w *Workload) []Period {
-	const moment = 10 * time.Second // chosen: less than anybody waits
+	const moment = 10 * time.Second // A heuristic: a shorter recovery does not count as one.
 	if w.Wanted == 0 {
 		return nil
 	}

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// TestComparisonTellsWhatDiffers: B waits less for the node, and its machine stays off. What is the
-// same but for chance is not called a difference.
+// TestComparisonReportsRealDifferences compares a run with one that has a shorter grace period and whose machine stays
+// off. Random variation must not be reported as a difference.
 func TestComparisonTellsWhatDiffers(t *testing.T) {
 	a, b := nodeFailure(), nodeFailure()
 	a.Source, b.Source = "the other try", "this try"
@@ -23,7 +23,7 @@ func TestComparisonTellsWhatDiffers(t *testing.T) {
 		for _, p := range run.Pods {
 			p.States = []PodMoment{{p.Created, "Running", true}}
 		}
-		run.Pods = slices.DeleteFunc(run.Pods, func(p *PodLife) bool { // no event tells that it starts again
+		run.Pods = slices.DeleteFunc(run.Pods, func(p *PodLife) bool { // the fixture has no restart event for this pod
 			return p.Name == "pod/default/agent-k4f2z"
 		})
 		run.Before.Machines = []truth.Machine{{Name: "worker-1"}}

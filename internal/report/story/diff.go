@@ -12,24 +12,24 @@ import (
 	"ksim/internal/scenario"
 )
 
-// Diff says what a change of settings has changed: how the figures of a scenario's run differ from those of the
-// unchanged scenario. Its JSON is the key "comparison" of ksim run.
+// Diff describes the effect of changed settings: how a run's metrics differ from those of the unchanged scenario. It is
+// the "comparison" key in the JSON output of ksim run.
 type Diff struct {
 	Seeds       int          `json:"seeds"`   // how many runs of each scenario were compared
-	Medians     int          `json:"medians"` // of how many of these runs the values are medians; 1: they are the first's
+	Medians     int          `json:"medians"` // number of runs that the median values are taken from; 1 means the first run's values
 	Differences []Difference `json:"differences"`
 
-	identical bool // the settings had these values already
+	identical bool // the settings already had the requested values
 }
 
-// Difference is a figure that differs between the unchanged and the changed scenario.
+// Difference is a metric that differs between the unchanged and the changed scenario.
 type Difference struct {
 	Name   string `json:"name"`
 	Unit   string `json:"unit"` // time, span, latency, count or result
 	Before Amount `json:"before"`
 	Now    Amount `json:"now"`
-	// Confirmed is set if the figure differs in the same way with every seed. If not, it may differ by chance: another
-	// setting also shifts random timers, and may give the cluster other leaders.
+	// Confirmed is set if the metric differs in the same direction with every seed. Otherwise the difference may be
+	// random: changing a setting also shifts random timers and may elect different leaders.
 	Confirmed bool `json:"confirmed"`
 
 	beforeEnd, nowEnd time.Duration // when the two runs ended
@@ -37,13 +37,14 @@ type Difference struct {
 
 // Baseline runs a scenario without the settings that the user has changed, to compare both.
 type Baseline struct {
-	// Play runs each of the scenarios with the seed at the same index.
+	// RunAll runs each scenario with the seed at the same index.
 	Play func(all []*scenario.Scenario, seeds []uint64) ([]*Run, error)
-	// Hurried compares only as many runs as the caller has, without further seeds that tell effects from chance.
+	// SkipExtraSeeds compares only as many runs as the caller passed, without the extra seeds that separate real effects
+	// from random variation.
 	Hurried bool
 }
 
-// Errors of Baseline.Compare that say why there is nothing to compare with.
+// Errors returned by Baseline.Compare when no baseline is available.
 var (
 	ErrInvalidUnchanged = errors.New("the scenario is not valid without --set")
 	ErrLargeUnchanged   = fmt.Errorf("the unchanged cluster has more than %d workers; ksim sweep compares settings at "+
@@ -51,16 +52,18 @@ var (
 )
 
 const (
-	// confirmingSeeds is how many runs of each scenario are compared to tell the effect of a setting from chance.
+	// confirmingSeeds is how many runs of each scenario are compared to separate a setting's effect from random
+	// variation.
 	confirmingSeeds = 5
-	// A run with more events than this takes over a second, and is not repeated for that purpose.
+	// cheapRunEvents is the largest run, in events, that is repeated with extra seeds. Larger runs take over a second.
 	cheapRunEvents = 100_000
-	// A scenario with more workers than this is not run unchanged as well, which might take minutes and gigabytes.
+	// maxBaselineWorkers is the largest cluster for which the unchanged scenario is also run. Larger ones can take
+	// minutes and gigabytes.
 	maxBaselineWorkers = 100
 )
 
 // Compare returns how runs of a changed scenario, with consecutive seeds, differ from runs of the unchanged one. With
-// several runs it compares medians. The error is ErrInvalidUnchanged, ErrLargeUnchanged, or that of Play.
+// several runs it compares medians. The error is ErrInvalidUnchanged, ErrLargeUnchanged, or an error from RunAll.
 func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
 	original, err := s.Unchanged()
 	if err != nil {
@@ -97,8 +100,8 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
 	return newDiff(slices.Concat(unchanged, more[:n]), slices.Concat(changed, more[n:]), asked), nil
 }
 
-// newDiff compares runs of the unchanged scenario with runs of the changed one. Both lists must have the same length,
-// at least 1. The values shown are medians of the first few; the other runs only tell effects from chance.
+// newDiff compares runs of the unchanged scenario with runs of the changed one. Both lists must have the same nonzero
+// length. The reported values are medians of the first shown runs; the other runs only serve to confirm differences.
 func newDiff(unchanged, changed []*Run, shown int) *Diff {
 	before, now := figuresOf(unchanged), figuresOf(changed)
 	diff := &Diff{Seeds: len(changed), Medians: shown, Differences: []Difference{}}
@@ -118,7 +121,8 @@ func newDiff(unchanged, changed []*Run, shown int) *Diff {
 	return diff
 }
 
-// figuresOf measures each run. Steps come after the probes, because they are what the user sees of a run.
+// metricsOf returns the metrics of each run. Step results directly follow the probe metrics, because users notice those
+// first.
 func figuresOf(runs []*Run) [][]Outcome {
 	var all [][]Outcome
 	for _, run := range runs {
@@ -136,8 +140,7 @@ func findFigure(figures []Outcome, id string) *Outcome {
 	return first(figures, func(o *Outcome) bool { return o.id() == id })
 }
 
-// comparableFigures returns the figures of either run, without those that are redundant in both or misleading in
-// one.
+// comparableMetrics returns the metrics of either run, except those that are redundant in both or misleading in one.
 func comparableFigures(before, now []Outcome) []Outcome {
 	all := slices.Clone(now)
 	for _, figure := range before {
@@ -151,14 +154,14 @@ func comparableFigures(before, now []Outcome) []Outcome {
 	return slices.DeleteFunc(all, func(o Outcome) bool { return o.redundant || o.misleading })
 }
 
-// amountsOf returns the values of a figure in the runs that have it.
+// amountsOf returns the values of a metric in the runs that have it.
 func amountsOf(runs [][]Outcome, figure *Outcome) []Amount {
 	var amounts []Amount
 	for _, figures := range runs {
 		if found := findFigure(figures, figure.id()); found != nil {
 			amount := found.Amount
 			if strings.HasPrefix(amount.None, notByTheEnd) {
-				amount.None = notByTheEnd // without what is still wrong, which varies
+				amount.None = notByTheEnd // drop the description of the remaining problem, which varies by run
 			}
 			amounts = append(amounts, amount)
 		} else if figure.absent != "" {
@@ -186,8 +189,7 @@ func separated(a, b []Amount) bool {
 	return below(a, b) || below(b, a)
 }
 
-// noticeable reports whether the values are far enough apart to be of interest. The limits are heuristics: they leave
-// out what a reader would call the same.
+// isNoticeable reports whether the values are far enough apart to be worth reporting. The thresholds are heuristics.
 func (d Difference) noticeable() bool {
 	if d.Before.None != "" || d.Now.None != "" {
 		return d.Before.None != d.Now.None
@@ -204,8 +206,8 @@ func (d Difference) noticeable() bool {
 	return apart >= 1 && apart >= 0.03*larger
 }
 
-// large reports whether a noticeable difference is more than the timers of a cluster usually cause: heartbeats come
-// every 10 s, and nodes are checked every 5 s.
+// isLarge reports whether a noticeable difference exceeds the jitter of cluster timers: heartbeats are sent every 10s,
+// and nodes are checked every 5s.
 func (d Difference) large() bool {
 	if d.Before.None != "" || d.Now.None != "" {
 		return true
@@ -222,10 +224,10 @@ func (d Difference) large() bool {
 	return apart > 0.25*larger
 }
 
-// brokeStep reports whether the difference is a step that succeeded before and does not now.
+// brokeStep reports whether the difference is a step that succeeded before the change and no longer does.
 func (d Difference) brokeStep() bool { return d.Before.None == stepSucceeded }
 
-// Text writes the difference for people: "writes unavailable: 4 min 30 s before, 2 s now".
+// Text formats the difference, as in "writes unavailable: 4 min 30 s before, 2 s now".
 func (d Difference) Text() string {
 	side := func(a Amount, end time.Duration) string {
 		switch {
@@ -239,7 +241,7 @@ func (d Difference) Text() string {
 	return d.Name + ": " + side(d.Before, d.beforeEnd) + " before, " + side(d.Now, d.nowEnd) + " now"
 }
 
-// Lines returns the comparison for people, in a few lines. The lines in the tone Explain are caveats.
+// Lines returns a short human-readable summary of the comparison. Lines with ToneDetail are caveats.
 func (d *Diff) Lines() []Line {
 	if d.identical {
 		return []Line{{Plain, "nothing differs: the scenario has these values already"}}
@@ -257,7 +259,7 @@ func (d *Diff) Lines() []Line {
 			unconfirmed = append(unconfirmed, Line{Explain, difference.Text() + " (may be chance)"})
 		}
 	}
-	if len(broken) > 0 { // first, because an outage may be shorter only because an upgrade did not take place
+	if len(broken) > 0 { // List broken steps first: an outage may be shorter only because an upgrade never ran.
 		caveat := Line{Loss, "not every step did what it did before, which may explain the following"}
 		if len(lines)+len(unconfirmed) > 0 {
 			broken = append(broken[:min(len(broken), most/2)], caveat)

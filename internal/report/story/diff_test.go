@@ -11,7 +11,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// runsWithOutages returns a run for each outage of the probe writes, in seconds.
+// runsWithOutages returns one run per argument, in which the probe "writes" has an outage of that many seconds.
 func runsWithOutages(seconds ...int) []*Run {
 	var runs []*Run
 	for _, s := range seconds {

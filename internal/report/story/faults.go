@@ -11,9 +11,9 @@ import (
 // faultDescription holds the wording of one kind of fault, and the trace events that inject it. The texts may contain
 // the placeholders of expandFault. Nothing parses them, so they can be reworded freely.
 type faultDescription struct {
-	label    string   // is shown beside a machine's name
-	sentence string   // has the machines as its subject; {singular|plural} depends on their number
-	detail   string   // follows the sentence in parentheses if there is room
+	label    string   // short form shown next to a machine's name
+	sentence string   // sentence with the machines as its subject; {singular|plural} is chosen by their number
+	detail   string   // appended to the sentence in parentheses if there is room
 	events   []string // the reasons of the events that cause the fault
 }
 
@@ -152,8 +152,8 @@ func FaultLabel(faults ...hardware.Fault) string {
 	return strings.Join(labels, "; ")
 }
 
-// describeFault says that machines have a fault. The full form is "cp-2 has a slow link to cp-1 (50ms more)". The brief
-// form omits the parentheses, and counts the machines if their names are too long.
+// describeFault describes a fault of the given machines. The full form is "cp-2 has a slow link to cp-1 (50ms more)".
+// The brief form omits the parentheses, and counts the machines if their names are too long.
 func describeFault(fault hardware.Fault, machines []string) (full, brief string) {
 	description := faultDescriptions[fault.Kind]
 	sentence := Say(len(machines), description.sentence)

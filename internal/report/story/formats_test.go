@@ -11,7 +11,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// TestJUnitTellsFailures: a suite a run, a case an expectation; a failure carries its evidence.
+// TestJUnitReportsFailures checks for one suite per run and one case per expectation, and that failures include their
+// evidence.
 func TestJUnitTellsFailures(t *testing.T) {
 	run := nodeFailure()
 	run.Expectations[1].Verdict = runner.Fail
@@ -21,7 +22,8 @@ func TestJUnitTellsFailures(t *testing.T) {
 	golden(t, "junit.xml", out.Bytes())
 }
 
-// TestFailureEndsWithWhatToDo: verdict, the first expectation that did not hold with its evidence, the next command.
+// TestFailureReportEndsWithNextCommand checks that a failed report ends with the verdict, the first failed expectation
+// with its evidence, and a suggested command.
 func TestFailureEndsWithWhatToDo(t *testing.T) {
 	run := nodeFailure()
 	run.Lesson, run.Passed = "", false
@@ -35,7 +37,7 @@ func TestFailureEndsWithWhatToDo(t *testing.T) {
 	assert.Contains(t, lines[len(lines)-1], "ksim why node-failure")
 }
 
-// TestLongRunsAreFolded: what is said a hundred times is said once, with a count.
+// TestRepeatedEventsAreCollapsed checks that an event repeated a hundred times is reported once, with a count.
 func TestLongRunsAreFolded(t *testing.T) {
 	run := nodeFailure()
 	last := run.Trace[len(run.Trace)-1]

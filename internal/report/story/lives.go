@@ -19,17 +19,17 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// memory is what the topics may use to tell a run: all of it, up to its end, so that they can also say what did not
-// happen.
+// runIndex indexes the pods and events of a whole run. Because it covers the run to its end, descriptions can also
+// mention what never happened.
 type memory struct {
 	*States
-	pods     map[string]*PodLife // by name in the trace; the latest of those with the same name
-	placed   map[string][]int    // by node, the places of its pods in the run's list
+	pods     map[string]*PodLife // pods by trace name; the latest one if a name was reused
+	placed   map[string][]int    // indexes into the run's pod list, by node
 	replaces map[*PodLife]*PodLife
-	next     map[*PodLife]*PodLife   // the pod that took the place of another
-	owners   map[string]string       // their names as people know them
-	about    map[string][]*sim.Event // by the object or the second object, in order
-	shown    bool                    // what kubectl shows of lost pods: it is told once
+	next     map[*PodLife]*PodLife   // maps a pod to the pod that replaced it
+	owners   map[string]string       // user-facing workload name by owner object
+	about    map[string][]*sim.Event // events by their Object and Related names, in order
+	shown    bool                    // set once the report has noted that kubectl still shows lost pods as Running
 }
 
 func remember(run *Run) *memory {
@@ -55,15 +55,15 @@ func remember(run *Run) *memory {
 	return m
 }
 
-// said returns the events of a reason that speak of an object, in order.
+// eventsFor returns the events with the given reason that refer to an object, in order.
 func (m *memory) said(reason, object string) []*sim.Event {
 	return only(m.about[object], func(e *sim.Event) bool { return e.Reason == reason })
 }
 
-// match finds the pod that each new pod replaces: the first lost pod of the same owner that has no replacement yet. In
-// a StatefulSet it is the pod of the same name, in a DaemonSet the pod on the same node.
+// matchReplacements finds the pod that each new pod replaces: the earliest lost pod of the same owner that has no
+// replacement yet. For a StatefulSet it must have the same name, and for a DaemonSet the same node.
 func (m *memory) match() {
-	lost := map[string][]*PodLife{} // by owner, in the order of their loss, without those already replaced
+	lost := map[string][]*PodLife{} // lost pods without a replacement, by owner, in order of loss
 	first := func(a, b *PodLife) int { return cmp.Compare(a.lost(), b.lost()) }
 	for _, p := range slices.SortedStableFunc(slices.Values(m.run.Pods), first) {
 		scaledAway := slices.ContainsFunc(m.said("SuccessfulDelete", p.Name), func(e *sim.Event) bool {
@@ -89,7 +89,7 @@ func (m *memory) match() {
 	}
 }
 
-// workload returns the name by which people know the owner of pods: web for replicaset/default/web-7c9d.
+// workloadName returns the user-facing name of a pod owner, such as "web" for replicaset/default/web-7c9d.
 func (m *memory) workload(owner string) string {
 	name := short(owner)
 	if i := strings.LastIndexByte(name, '-'); i > 0 && kind(owner) == "replicaset" {
@@ -98,7 +98,7 @@ func (m *memory) workload(owner string) string {
 	return cmp.Or(m.owners[owner], name)
 }
 
-// on returns the pods on nodes at a time, in the order in which they appeared.
+// podsOn returns the pods on the given nodes at time t, in creation order.
 func (m *memory) on(nodes []string, t sim.Time) []*PodLife {
 	var places []int
 	for _, node := range nodes {
@@ -114,10 +114,11 @@ func (m *memory) on(nodes []string, t sim.Time) []*PodLife {
 	return pods
 }
 
-// since converts a time of the trace to the time since the scenario's start.
+// elapsed converts a trace time to the time since the scenario started.
 func (m *memory) since(t sim.Time) time.Duration { return t.Sub(m.run.Start) }
 
-// unplaced returns the event that says why no node took a new pod at first, nil if one did.
+// initialSchedulingFailure returns the FailedScheduling event that kept a new pod Pending, or nil if the pod was
+// scheduled promptly.
 func (m *memory) unplaced(p *PodLife) *sim.Event {
 	for _, e := range m.said("FailedScheduling", p.Name) {
 		if p.Created > m.run.Start && e.T.Sub(p.Created) < soon && p.Scheduled.Sub(p.Created) > soon {
@@ -127,8 +128,9 @@ func (m *memory) unplaced(p *PodLife) *sim.Event {
 	return nil
 }
 
-// events yields what has a place in the story. The kubelet says NodeReady, or NodeNotReady, when it begins to send its
-// new status: that event has the time at which the API heard of it, and is left out if it never did.
+// storyEvents yields the events that belong in the timeline. The kubelet emits NodeReady or NodeNotReady when it starts
+// sending the new status. Such an event is retimed to when the API server received the status, and is dropped if that
+// never happened.
 func (m *memory) events() iter.Seq[*sim.Event] {
 	return func(yield func(*sim.Event) bool) {
 		for e := range each(m.run.Trace) {
@@ -137,7 +139,7 @@ func (m *memory) events() iter.Seq[*sim.Event] {
 				e = m.heard(e)
 			}
 			if e != nil && e.T >= m.run.Start && e.Level >= sim.Story && kind(e.Object) != "scenario" &&
-				kind(e.Object) != "traffic" && !healthCheck(e) && // traffic is told by spells, with what became of it
+				kind(e.Object) != "traffic" && !healthCheck(e) && // traffic is reported from the probes' outages instead
 				!yield(e) {
 				return
 			}
@@ -145,8 +147,8 @@ func (m *memory) events() iter.Seq[*sim.Event] {
 	}
 }
 
-// heard returns what a kubelet says of its node with the time at which the API heard of it, nil if it never did, or
-// knew that the node is not Ready.
+// retimeToAPI returns a copy of a kubelet's node status event with the time at which the API server received the
+// status. It returns nil if the status never arrived or the node was already not Ready.
 func (m *memory) heard(e *sim.Event) *sim.Event {
 	next := never
 	for _, o := range slices.Backward(m.said(e.Reason, e.Object)) {
@@ -169,32 +171,32 @@ func (m *memory) heard(e *sim.Event) *sim.Event {
 	return nil
 }
 
-// cancelled is how a TaintManagerEviction takes an eviction back.
+// evictionCanceled is the How value of a TaintManagerEviction event that cancels an eviction.
 const cancelled = "Cancelled"
 
-// never stands for a moment of a pod's life that did not come.
+// neverHappened is the timestamp of a lifecycle transition that did not occur.
 const never = sim.Time(1<<63 - 1)
 
-// PodLife is a pod with the moments of its life.
+// PodLife records the lifecycle of one pod.
 type PodLife struct {
-	Name     string   // as in the trace: pod/default/web-1
-	Node     string   // "" while it is unscheduled
-	Owner    string   // the object that controls it, as in the trace: replicaset/default/web-7c9d; "" for none
-	Workload string   // web for a pod of Deployment web; the pod's own name if it is bare
-	Running  bool     // containers, as far as the kubelet has said
-	Waits    string   // why it is not up; "" if it is
-	Waited   string   // and why it was not at the start
-	waitKind waitKind // classifies Waits
-	mounts   bool     // it has volumes that may be missing, not only its token
-	// How long it tolerates a node that is unreachable, or not ready; forever.
+	Name     string   // name in the trace, such as pod/default/web-1
+	Node     string   // "" while the pod is unscheduled
+	Owner    string   // the controlling owner, such as replicaset/default/web-7c9d; "" for a bare pod
+	Workload string   // "web" for a pod of Deployment web; the pod's own name for a bare pod
+	Running  bool     // the kubelet has reported a running container
+	Waits    string   // why the pod is not ready; "" if it is ready
+	Waited   string   // why the pod was not ready when the scenario started
+	waitKind waitKind // classifies WaitReason
+	mounts   bool     // the pod has volumes that can fail to mount, not just its token
+	// How long the pod tolerates the unreachable and not-ready taints; tolerateForever if there is no limit.
 	Unreachable, NotReady time.Duration
 
 	Created, Scheduled, Ready, Marked, Gone sim.Time
-	Ended                                   sim.Time // by its phase, as when a kubelet evicts it; 0: it has not
+	Ended                                   sim.Time // when the pod reached a terminal phase, as after a kubelet eviction; 0 if it has not
 	States                                  []PodMoment
 }
 
-// waitKind distinguishes the reasons for a pod not to be ready that reports treat specially.
+// waitKind classifies the not-ready reasons that reports treat specially.
 type waitKind int
 
 const (
@@ -222,17 +224,17 @@ func (p *PodLife) clearWaitReason() {
 // unschedulable reports whether the scheduler has found no node for the pod.
 func (p *PodLife) unschedulable() bool { return p.Node == "" && p.waitKind == waitUnschedulable }
 
-// PodMoment is when a pod became something else to whoever asks the API.
+// PodStatusChange records a change of a pod's status as seen through the API.
 type PodMoment struct {
 	T      sim.Time
-	Status string // as kubectl shows it: Running, Terminating
-	Ready  bool   // it gets requests
+	Status string // status as kubectl shows it, such as Running or Terminating
+	Ready  bool   // the pod is ready and receives traffic
 }
 
-// last is what it is at the end.
+// lastStatus returns the pod's most recent status.
 func (p *PodLife) last() PodMoment { return p.States[len(p.States)-1] }
 
-// lost is when its controller had to do without it.
+// lostAt returns when the pod's controller stopped counting it: when it terminated or was marked for deletion.
 func (p *PodLife) lost() sim.Time {
 	if p.Ended > 0 {
 		return min(p.Ended, p.Marked)
@@ -240,9 +242,8 @@ func (p *PodLife) lost() sim.Time {
 	return p.Marked
 }
 
-// Recorder watches a run's true state from the scenario's start on, so that a report can say when pods became ready and
-// were gone, which no event tells. Look is to be called between two events of the simulation, the more often the
-// better.
+// Recorder samples a run's true state from the start of the scenario, so that reports can say when pods became ready or
+// were removed, which no event records. Call Sample between simulation events; more calls give more precise times.
 type Recorder struct {
 	world   truth.World
 	seen    truth.Changes
@@ -251,15 +252,14 @@ type Recorder struct {
 	changes []Change
 	latest  map[property]Change
 	pods    []*PodLife
-	known   map[string]*PodLife // by namespace and name, those that are there
+	known   map[string]*PodLife // existing pods by namespace/name
 	before  *Snapshot
-	sharing []truth.Machine // that share an address
+	sharing []truth.Machine // machines that share a virtual IP
 	history *history.History
-	whole   bool // somebody looks back
+	whole   bool // keep every object version, for viewing earlier times
 }
 
-// NewRecorder begins to watch a run that has just begun. It keeps every version of each object only if somebody looks
-// back.
+// NewRecorder starts recording a run that has just begun. If keepHistory is set, it keeps every version of each object.
 func NewRecorder(run *runner.Run, whole bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{world: w, latest: map[property]Change{}, known: map[string]*PodLife{}, before: TakeSnapshot(w),
@@ -278,9 +278,9 @@ func NewRecorder(run *runner.Run, whole bool) *Recorder {
 	return r
 }
 
-// complaints notes which pods wait for a volume: only Event objects say that.
+// recordVolumeWaits records which pods are waiting for a volume. Only Event objects carry that information.
 func (r *Recorder) complaints() {
-	begins := func(p *PodLife) bool { // and gives no other reason
+	begins := func(p *PodLife) bool { // the pod is starting and has no other wait reason
 		return p != nil && p.There() && !p.Running && (p.Waits == "" || p.waitKind == waitVolume) &&
 			(p.mounts || r.now.Sub(p.Created) > time.Minute) && r.latest[property{PowerChange, p.Node}].State == MachineUp
 	}
@@ -297,7 +297,7 @@ func (r *Recorder) complaints() {
 	}
 }
 
-// Look notes what has changed since the last look.
+// Sample records the changes since the previous call.
 func (r *Recorder) Look(now sim.Time) {
 	changes := r.world.Changes()
 	if r.begun && changes.Total == r.seen.Total {
@@ -410,7 +410,7 @@ func (r *Recorder) lookAtPod(key string, object api.Object) {
 	if !ready {
 		p.setWaitReason(pod)
 	}
-	if r.begun && p.States == nil && ready { // nobody creates such a pod
+	if r.begun && p.States == nil && ready { // A pod that is ready when first seen must come from an etcd restore.
 		r.record(Change{Kind: RestoreChange, Name: p.Name, ResourceVersion: pod.ResourceVersion})
 	}
 	moment := PodMoment{now, table.PodStatus(pod), ready}
@@ -420,13 +420,13 @@ func (r *Recorder) lookAtPod(key string, object api.Object) {
 	begin(&p.Scheduled, p.Node != "", now)
 	begin(&p.Ready, ready, now)
 	begin(&p.Marked, pod.DeletionTimestamp != nil, now)
-	succeeded := pod.Status.Phase == corev1.PodSucceeded && kind(p.Owner) != "job" // which wants that
+	succeeded := pod.Status.Phase == corev1.PodSucceeded && kind(p.Owner) != "job" // success is the expected end of a Job's pod
 	if p.Ended == 0 && (succeeded || pod.Status.Phase == corev1.PodFailed) {
 		p.Ended = now
 	}
 }
 
-// ownerOf returns the object that controls a pod, and the name of the workload that people know.
+// ownerOf returns a pod's controlling owner and its user-facing workload name.
 func ownerOf(pod *corev1.Pod) (owner, workload string) {
 	by := metav1.GetControllerOf(pod)
 	switch {
@@ -435,18 +435,18 @@ func ownerOf(pod *corev1.Pod) (owner, workload string) {
 	case by.Kind == "Node":
 		return "node/" + by.Name, by.Name
 	}
-	version := "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] // a Deployment names its ReplicaSets so
+	version := "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] // the suffix that a Deployment gives its ReplicaSets
 	return strings.ToLower(by.Kind) + "/" + pod.Namespace + "/" + by.Name, strings.TrimSuffix(by.Name, version)
 }
 
-// begin sets a moment when what it stands for holds for the first time.
+// setOnce sets *moment to now the first time that holds is true.
 func begin(moment *sim.Time, holds bool, now sim.Time) {
 	if holds && *moment == never {
 		*moment = now
 	}
 }
 
-// Fill puts what was recorded into a run that has ended.
+// Fill copies the recorded data into a finished run.
 func (r *Recorder) Fill(run *Run) {
 	r.complaints()
 	run.Before, run.After = r.before, TakeSnapshot(r.world)

@@ -10,31 +10,31 @@ import (
 	"ksim/sim"
 )
 
-// Rank says how much it matters to somebody who waits: what users notice first, then applications, then the cluster.
+// Rank orders problems and forecasts by importance: impact on users first, then on applications, then on the cluster.
 type Rank uint8
 
-// The ranks, the most important first.
+// The ranks, most important first.
 const (
-	Everything   Rank = iota // nothing can be changed
-	Users                    // requests
-	Applications             // pods and their workloads
-	Cluster                  // nodes and the control plane, and what somebody does to them
+	Everything   Rank = iota // the API accepts no writes
+	Users                    // user requests are affected
+	Applications             // pods and workloads are affected
+	Cluster                  // nodes or the control plane are affected, including by user actions
 	Rest
 )
 
-// Coming is something that will happen.
+// ForecastEntry is an upcoming event.
 type Coming struct {
-	T       time.Duration // since the start
-	Object  string        // that it is about, as the trace names it: node/worker-1, traffic/users; "": several, or none
-	What    string        // worker-1 becomes NotReady
-	Setting string        // that decides when; "" if none does
-	Value   time.Duration // of the setting; 0 if unknown
-	Act     bool          // a step of the scenario, with its command as What
+	T       time.Duration // time since the scenario started
+	Object  string        // the affected object, such as node/worker-1 or traffic/users; "" for several or none
+	What    string        // description, such as "worker-1 becomes NotReady"
+	Setting string        // the setting that determines the timing; "" if there is none
+	Value   time.Duration // the value of Setting; 0 if unknown
+	Act     bool          // the entry is a scenario step, and What is its command
 	Rank    Rank
 }
 
-// Next tells what happens after a time in a run that was played beyond it, in the order of time. Of what happens to a
-// pod again and again, only the next time is told.
+// Forecast returns, in chronological order, what happens after the given time in a run that was simulated beyond it.
+// For events that recur on a pod, only the next occurrence is included.
 func Next(run *Run, at time.Duration) []Coming {
 	n := &outlook{memory: remember(run), at: at, known: map[string]bool{}}
 	for s := range each(run.Steps) {
@@ -46,7 +46,7 @@ func Next(run *Run, at time.Duration) []Coming {
 	n.complete()
 	times := map[string]int{}
 	all := slices.DeleteFunc(n.tell(), func(c Coming) bool {
-		most := 2 // chosen: what happens for the third time will go on
+		most := 2 // A heuristic: an event that occurs a third time will keep recurring.
 		if c.Rank == Applications || kind(c.Object) == "service" {
 			most = 1
 		}
@@ -62,28 +62,29 @@ func Next(run *Run, at time.Duration) []Coming {
 	return all
 }
 
-// FirstLine returns the first line that says something.
+// FirstLine returns the first non-blank line of command.
 func FirstLine(command string) string {
 	first, _, _ := strings.Cut(strings.TrimSpace(command), "\n")
 	return first
 }
 
-// outlook gathers what happens after a time.
+// forecaster collects the events that occur after a given time.
 type outlook struct {
 	*memory
 	at    time.Duration
 	all   []*future
-	known map[string]bool // pods whose creation the loss of others tells
+	known map[string]bool // pods whose creation is already reported with the pods they replace
 }
 
-// future is what will be so of one or several objects.
+// forecastGroup is a forecast entry shared by one or more objects.
 type future struct {
 	Coming
-	says  string // what one of them does, as agree takes it
+	says  string // the predicate in singular form, as conjugate expects it
 	names []string
 }
 
-// add says something of an object; "": its name says it. Those to which the same happens within a second share a line.
+// add records a predicate for an object; an empty predicate means that name is the whole text. Objects with the same
+// predicate within one second share an entry.
 func (o *outlook) add(at sim.Time, rank Rank, object, name, says string) *future {
 	t := max(o.since(at), 0)
 	i := slices.IndexFunc(o.all, func(f *future) bool {
@@ -100,7 +101,7 @@ func (o *outlook) add(at sim.Time, rank Rank, object, name, says string) *future
 	return f
 }
 
-// tell puts the names before what will happen to them.
+// entries returns the collected forecast, with the object names prepended to each predicate.
 func (o *outlook) tell() []Coming {
 	told := make([]Coming, 0, len(o.all))
 	for _, f := range o.all {
@@ -116,11 +117,11 @@ func (o *outlook) tell() []Coming {
 	return told
 }
 
-// requests tells when requests next begin to fail, and when they succeed again for longer than a minute.
+// addTrafficChanges forecasts when requests next start failing, and when they succeed again for more than a minute.
 func (o *outlook) requests() {
 	for t := range each(o.run.Traffic) {
 		var next *runner.Spell
-		const calm = time.Minute // chosen: requests that succeed for so long are well again
+		const calm = time.Minute // A heuristic: requests that succeed for this long count as recovered.
 		for _, s := range t.Spells {
 			switch {
 			case s.To <= o.at || s.Sent == 1 || !s.Fails(o.at):
@@ -149,24 +150,24 @@ func (o *outlook) requests() {
 	}
 }
 
-// events tells the events of the story, but for what a step does at once: the step tells it. What follows from an
-// earlier one, such as the end of a pause, is to come.
+// addEvents adds the timeline events to the forecast. A step's immediate effects are skipped because the step has its
+// own entry; delayed effects, such as the end of a pause, are included.
 func (o *outlook) events() {
-	byTime := func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) } // some reach the API late
+	byTime := func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) } // some events reach the API server late
 	for _, e := range slices.SortedStableFunc(o.memory.events(), byTime) {
 		at, cause := e.T, o.run.event(e.Cause)
 		if p := o.pods[e.Object]; p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.Created <= e.T {
-			at = p.lost() // a slow etcd takes a while to write what was decided
+			at = p.lost() // With a slow etcd, the deletion is written well after the decision.
 		}
 		if p := o.pods[e.Related]; p != nil && e.Reason == "SuccessfulCreate" && p.Scheduled.Sub(p.Created) <= soon {
-			at = max(at, p.Scheduled) // it is told where the pod goes
+			at = max(at, p.Scheduled) // The entry names the pod's node, so it cannot precede scheduling.
 		}
 		acted := e.Level == sim.Fault && (isTyped(e) || cause == nil || e.T.Sub(cause.T) < sameAct)
 		if acted || at == never || o.since(at) <= o.at || o.healed(e) {
 			continue
 		}
 		if e.Reason == "FullDisruption" && !o.At(LeaderChange, e.Component, e.T).LedBy(e.Machine) {
-			continue // it was paused, and another has taken its place
+			continue // This controller manager was paused, and another one has taken over.
 		}
 		rank, name, says := o.ahead(e)
 		if says == "" {
@@ -181,14 +182,15 @@ func (o *outlook) events() {
 	}
 }
 
-// complete tells when workloads that lack pods next have all of them again, for more than a moment.
+// addWorkloadRecoveries forecasts when workloads that are short of pods next have all of them again for more than a
+// moment.
 func (o *outlook) complete() {
 	if o.run.Before == nil || o.run.After == nil {
 		return
 	}
 	for w := range each(o.run.After.Workloads) {
 		if !slices.Contains(o.run.Before.Workloads, *w) {
-			continue // it was scaled, and may have been complete with another number
+			continue // The workload was scaled, so its desired count changed during the run.
 		}
 		over := func(p Period) bool { return p.To <= o.at }
 		if left := slices.DeleteFunc(o.shortages(w), over); len(left) > 0 && left[0].To != Never {
@@ -198,8 +200,8 @@ func (o *outlook) complete() {
 	}
 }
 
-// ahead returns how much an event that is to come matters, the name that it is told with, and what will happen to it;
-// "": nothing that anybody waits for, or another event tells it.
+// describeEvent returns the rank, subject and predicate for an upcoming event. The predicate is "" if the event is
+// unimportant or is covered by another one.
 func (o *outlook) ahead(e *sim.Event) (rank Rank, name, says string) {
 	p, known := phraseOf(e)
 	ranks := []string{"users", "applications", "cluster", "rest"}
@@ -216,17 +218,17 @@ func (o *outlook) ahead(e *sim.Event) (rank Rank, name, says string) {
 			return 0, "", ""
 		}
 		name, says = pod.Nick(), o.fate(pod, e, says)
-	case "lease", "endpoints", "configmap": // the lock of a component, by release
+	case "lease", "endpoints", "configmap": // a component's leader election lock; its kind depends on the release
 		if name = short(e.Related); e.How == "Released" && !o.idle(e) {
 			return 0, "", ""
 		}
-	case "process", "service": // process/cp-2/kube-scheduler
+	case "process", "service": // the object has the form process/cp-2/kube-scheduler
 		name = "the " + properName(name) + " on " + strings.Split(e.Object, "/")[1]
-	case "controller": // only that for nodes has something to say
+	case "controller": // only the node lifecycle controller emits such events
 		name = "evictions"
 	case "job":
 		name = "Job " + name
-	case "persistentvolume": // whose name is long and says nothing
+	case "persistentvolume": // generated volume names are long and uninformative
 		name = "a volume"
 	}
 	if !known {
@@ -235,7 +237,8 @@ func (o *outlook) ahead(e *sim.Event) (rank Rank, name, says string) {
 	return rank, name, says
 }
 
-// fate says what an event means for a pod; says is what it says of any.
+// podPredicate describes what an event means for the given pod. The last argument is the generic wording, used as a
+// fallback.
 func (o *outlook) fate(p *PodLife, e *sim.Event, says string) string {
 	waits := func(p *PodLife) bool { return p.Scheduled.Sub(p.Created) > soon }
 	switch e.Reason {
@@ -269,7 +272,7 @@ func (o *outlook) fate(p *PodLife, e *sim.Event, says string) string {
 
 func system(p *PodLife) bool { return namespace(p.Name) == "kube-system" }
 
-// Nick is a short name of the pod: web-..nn7g9.
+// ShortName returns an abbreviated pod name, such as web-..nn7g9.
 func (p *PodLife) Nick() string {
 	name, family := short(p.Name), p.Family()
 	if i := strings.LastIndexByte(name, '-'); p.Owner != "" && i > len(family)+1 && strings.HasPrefix(name, family+"-") {
@@ -278,5 +281,5 @@ func (p *PodLife) Nick() string {
 	return name
 }
 
-// HeadlineOf returns what a step does in a few words: its own headline, or the first line of its command.
+// HeadlineOf returns a short description of a step: its headline, or else the first line of its command.
 func HeadlineOf(s *runner.StepResult) string { return cmp.Or(s.Headline(), FirstLine(s.Command)) }

@@ -15,8 +15,8 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// TestNextTellsWhatComes plays scenarios to their end, and asks at a moment in the middle what comes. Read the file
-// aloud: each line must be true at its time.
+// TestForecastMatchesGolden runs scenarios to the end and checks the forecast from a point in the middle. When updating
+// the golden file, check that each line is true at its time.
 func TestNextTellsWhatComes(t *testing.T) {
 	var text strings.Builder
 	for _, m := range []struct {
@@ -47,7 +47,8 @@ func TestNextTellsWhatComes(t *testing.T) {
 	golden(t, "next.txt", []byte(text.String()))
 }
 
-// TestWhatStaysLostIsTold: pods that have failed and have no controller, and pods that a controller has not created.
+// TestDiagnoseReportsPermanentPodLoss covers failed pods without a controller, and pods that a controller never
+// created.
 func TestWhatStaysLostIsTold(t *testing.T) {
 	life := func(name, owner, workload, status string, ready bool) *PodLife {
 		return &PodLife{Name: "pod/default/" + name, Owner: owner, Workload: workload, Node: "worker-1",
@@ -56,7 +57,7 @@ func TestWhatStaysLostIsTold(t *testing.T) {
 	failed := life("lonely", "", "lonely", "Evicted", false)
 	failed.Ended = 1
 	agent := life("agent-x", "daemonset/default/agent", "agent", "Running", true)
-	runs := life("log-x", "daemonset/default/log", "log", "Running", true) // on a node whose containerd has stopped
+	runs := life("log-x", "daemonset/default/log", "log", "Running", true) // this pod runs on a node whose containerd has stopped
 	runs.Node, runs.Unreachable = "worker-2", forever
 	run := &Run{Duration: time.Minute, Pods: []*PodLife{failed, agent, runs},
 		Changes: []Change{
@@ -77,7 +78,8 @@ func TestWhatStaysLostIsTold(t *testing.T) {
 		"agent has 1 of 2 pods", "worker-2 is NotReady"}, lines)
 }
 
-// TestAWorkloadIsCompleteForMoreThanAMoment: while a rollout swaps pods, all may be there for a second.
+// TestForecastIgnoresBriefRecovery checks that a workload does not count as recovered if it has all its pods for only a
+// moment, as during a rollout.
 func TestAWorkloadIsCompleteForMoreThanAMoment(t *testing.T) {
 	at := func(seconds int) sim.Time { return sim.Time(seconds) * sim.Time(time.Second) }
 	pod := &PodLife{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web",
@@ -90,8 +92,8 @@ func TestAWorkloadIsCompleteForMoreThanAMoment(t *testing.T) {
 	assert.Equal(t, 40*time.Second, next[0].T)
 }
 
-// TestAnEvictionIsToldWhenItIsWritten: with a slow etcd, that is later than it was decided. Why the new pod has no
-// node, nobody has said.
+// TestForecastUsesEvictionWriteTime checks that an eviction is forecast for when it is written, which is later than the
+// decision if etcd is slow. No event explains why the new pod has no node.
 func TestAnEvictionIsToldWhenItIsWritten(t *testing.T) {
 	at := func(seconds int) sim.Time { return sim.Time(seconds) * sim.Time(time.Second) }
 	pod := func(name string, created, marked sim.Time) *PodLife {

@@ -16,13 +16,13 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Workload is a set of pods under the name that people know, and how many pods there should be.
+// Workload identifies a set of pods by its user-facing name, and holds the desired number of pods.
 type Workload struct {
 	Name, Namespace string
 	Wanted          int
 }
 
-// workloads returns the Deployments, StatefulSets and DaemonSets outside kube-system.
+// listWorkloads returns the Deployments, StatefulSets and DaemonSets outside kube-system.
 func workloads(objects func(*api.Resource) []api.Object) []Workload {
 	var all []Workload
 	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets} {
@@ -35,7 +35,7 @@ func workloads(objects func(*api.Resource) []api.Object) []Workload {
 	return all
 }
 
-// PartsOf returns the selector and the pod template of a workload, and how many pods it should have.
+// WorkloadSpec returns a workload's selector, pod template and desired number of pods.
 func PartsOf(w api.Object) (*metav1.LabelSelector, *corev1.PodTemplateSpec, int) {
 	switch o := w.(type) {
 	case *appsv1.Deployment:
@@ -49,8 +49,8 @@ func PartsOf(w api.Object) (*metav1.LabelSelector, *corev1.PodTemplateSpec, int)
 	return set.Spec.Selector, &set.Spec.Template, int(set.Status.DesiredNumberScheduled)
 }
 
-// WaitsFor explains why a pod is not up, from its conditions and container states. It returns "" if the pod is up or
-// the reason is unknown.
+// NotReadyReason explains why a pod is not ready, based on its conditions and container states. It returns "" if the
+// pod is ready or the reason is unknown.
 func WaitsFor(pod *corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type != corev1.PodScheduled || c.Status == corev1.ConditionTrue {
@@ -59,7 +59,7 @@ func WaitsFor(pod *corev1.Pod) string {
 		if c.Reason == corev1.PodReasonSchedulingGated {
 			return "held back by scheduling gates"
 		}
-		short, _, _ := strings.Cut(c.Message, ". ") // the rest is about preemption
+		short, _, _ := strings.Cut(c.Message, ". ") // the rest of the message is about preemption
 		return "cannot be scheduled: " + strings.TrimSuffix(short, ".")
 	}
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
@@ -92,13 +92,13 @@ func WaitsFor(pod *corev1.Pod) string {
 	return ""
 }
 
-// Opening describes the cluster at the start of the run, a line for each thing.
+// DescribeInitialState describes the cluster at the start of the run, one line per item.
 func Opening(run *Run) []string {
-	if run.Duration == 0 || run.Before == nil { // it did not come up, or nobody has looked
+	if run.Duration == 0 || run.Before == nil { // The cluster never became ready, or its state was not recorded.
 		return nil
 	}
 	leaders := "etcd led by " + cmp.Or(run.Before.Etcd.Leader, "nobody")
-	var active groups[string] // components by machine
+	var active groups[string] // active components, grouped by machine
 	states := run.States()
 	for _, component := range lockedComponents {
 		if led := states.At(LeaderChange, component, run.Start); !led.LedBy(Unknown) {
@@ -129,7 +129,7 @@ func Opening(run *Run) []string {
 	const most = 6
 	left := 0
 	for i, g := range all {
-		if i >= most && len(all) > most+1 && g.up() { // workloads that are not up are always listed
+		if i >= most && len(all) > most+1 && g.up() { // workloads that are not ready are always listed
 			left++
 			continue
 		}
@@ -144,18 +144,19 @@ func Opening(run *Run) []string {
 	return lines
 }
 
-// workloadPods are the pods of a workload at the start.
+// workloadPods holds the pods of a workload at the start of the run.
 type workloadPods struct {
 	Workload
-	pods, waiting []*PodLife // all, and those that are not ready
+	pods, waiting []*PodLife // all pods, and those that are not ready
 }
 
-// of reports whether a pod belongs to a workload.
+// belongsTo reports whether the pod belongs to a workload.
 func (p *PodLife) of(w *Workload) bool {
 	return p.Workload == w.Name && namespace(p.Name) == w.Namespace
 }
 
-// workloads returns the workloads at the start: those that say how many pods they want, then the others.
+// initialWorkloads returns the workloads at the start of the run: first those with a desired pod count, then the
+// others.
 func (run *Run) workloads() []*workloadPods {
 	var all []*workloadPods
 	known := slices.Clone(run.Before.Workloads)
@@ -168,7 +169,7 @@ func (run *Run) workloads() []*workloadPods {
 	for w := range each(known) {
 		pods := only(there, func(p *PodLife) bool { return p.of(w) })
 		if w.Wanted > 0 || len(pods) > 0 {
-			waits := func(p *PodLife) bool { return p.Ready.Sub(run.Start) > time.Second } // less is not worth a word
+			waits := func(p *PodLife) bool { return p.Ready.Sub(run.Start) > time.Second } // shorter delays are not worth reporting
 			all = append(all, &workloadPods{*w, pods, only(pods, waits)})
 		}
 	}
@@ -177,8 +178,8 @@ func (run *Run) workloads() []*workloadPods {
 
 func (g *workloadPods) up() bool { return len(g.waiting) == 0 && len(g.pods) >= g.Wanted }
 
-// placement says on which nodes the pods of a workload are, and why some are not up: web 4/4 on worker-1..4. If all are
-// ready before the first step, it says when: then the reasons do not matter.
+// describePlacement says which nodes a workload's pods run on and why some are not ready, as in "web 4/4 on
+// worker-1..4". If all become ready before the first step, it gives that time instead of the reasons.
 func (run *Run) placement(g *workloadPods) string {
 	var nodes []string
 	for _, p := range g.pods {
@@ -207,7 +208,7 @@ func (run *Run) placement(g *workloadPods) string {
 	return text
 }
 
-// failure says why no pods of a workload could be created at the start, "" if that is not known.
+// createFailure returns why a workload's pods could not be created at the start, or "" if that is unknown.
 func (run *Run) failure(w *Workload) string {
 	for _, e := range slices.Backward(run.Trace) {
 		if e.Reason == "FailedCreate" && e.T <= run.Start && w.owns(e.Object) {
@@ -217,7 +218,8 @@ func (run *Run) failure(w *Workload) string {
 	return ""
 }
 
-// blocked names the webhook that has refused the last pod that a workload tried to create; "": none has.
+// blockingWebhook describes the webhook failure that blocked a workload's latest pod creation, or returns "" if there
+// was none.
 func (run *Run) blocked(w *Workload) string {
 	for _, e := range slices.Backward(run.Trace) {
 		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && w.owns(e.Object) {
@@ -230,12 +232,12 @@ func (run *Run) blocked(w *Workload) string {
 	return ""
 }
 
-// owns reports whether an object that creates pods is the workload, or its ReplicaSet.
+// owns reports whether object names the workload or one of its ReplicaSets.
 func (w *Workload) owns(object string) bool {
 	return short(workloadOf(object)) == w.Name && namespace(object) == w.Namespace
 }
 
-// workloadOf returns the Deployment that a ReplicaSet is named after. Other objects are their own workloads.
+// workloadOf returns the Deployment that a ReplicaSet is named after. Any other object is returned unchanged.
 func workloadOf(object string) string {
 	name, isSet := strings.CutPrefix(object, "replicaset/")
 	if at := strings.LastIndexByte(name, '-'); isSet && at > 0 {
@@ -244,20 +246,20 @@ func workloadOf(object string) string {
 	return object
 }
 
-// Snapshot is the cluster at one moment: what the story says of the beginning, and what it compares the end with.
+// Snapshot is the cluster state at one moment. Reports use one for the start of a run and one for the end.
 type Snapshot struct {
 	Etcd      truth.Etcd
-	Machines  []truth.Machine // without their containers
+	Machines  []truth.Machine // container state is not included
 	Workloads []Workload
 }
 
-// lockedComponents are those that elect a leader.
+// leaderElectedComponents lists the Kubernetes components that use leader election.
 var lockedComponents = []string{"kube-controller-manager", "kube-scheduler"}
 
-// components are all that have a leader.
+// componentsWithLeader lists etcd and the leader-elected components.
 var components = append([]string{"etcd"}, lockedComponents...)
 
-// TakeSnapshot reads the true state of a cluster.
+// TakeSnapshot captures the true state of a cluster.
 func TakeSnapshot(w truth.World) *Snapshot {
 	s := &Snapshot{w.Etcd(), slices.Clone(w.Machines()), workloads(w.Objects)}
 	s.Etcd.Members = slices.Clone(s.Etcd.Members)
@@ -284,10 +286,10 @@ func Readiness(node *corev1.Node) State {
 	return NodeUnknown
 }
 
-// forever is how long a pod tolerates a taint without tolerationSeconds.
+// tolerateForever is the toleration time of a pod whose toleration has no tolerationSeconds.
 const forever = time.Duration(1<<63 - 1)
 
-// tolerates returns for how long a pod stays on a node with that taint.
+// tolerationTime returns how long a pod may stay on a node that has the given NoExecute taint.
 func tolerates(pod *corev1.Pod, taint string) time.Duration {
 	t := api.Tolerating(pod.Spec.Tolerations, &corev1.Taint{Key: taint, Effect: corev1.TaintEffectNoExecute})
 	switch {
@@ -299,20 +301,20 @@ func tolerates(pod *corev1.Pod, taint string) time.Duration {
 	return time.Duration(*t.TolerationSeconds) * time.Second
 }
 
-// kind returns the kind of an object as the trace names it: pod of pod/default/web-1.
+// objectKind returns the kind in a trace object name: "pod" for pod/default/web-1.
 func kind(object string) string {
 	k, _, _ := strings.Cut(object, "/")
 	return k
 }
 
-// short returns the last part of an object's name: web-1 of pod/default/web-1.
+// baseName returns the last element of a trace object name: "web-1" for pod/default/web-1.
 func short(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
 
-// namespace returns the middle part of an object's name, "" if there is none.
+// objectNamespace returns the namespace in a trace object name, or "" if there is none.
 func namespace(object string) string {
 	_, rest, _ := strings.Cut(object, "/")
 	return rest[:max(strings.IndexByte(rest, '/'), 0)]
 }
 
-// bare reports whether nothing would replace the pod.
+// isBare reports whether the pod has no controller to replace it.
 func (p *PodLife) bare() bool { return p.Owner == "" }

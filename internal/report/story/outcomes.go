@@ -13,14 +13,14 @@ import (
 
 // Units of outcomes.
 const (
-	unitTime    = "time"    // seconds since the start
-	unitSpan    = "span"    // a length of time, in seconds
-	unitLatency = "latency" // the time of a request, in seconds
+	unitTime    = "time"    // seconds since the scenario started
+	unitSpan    = "span"    // a duration in seconds
+	unitLatency = "latency" // request latency in seconds
 	unitCount   = "count"
-	unitResult  = "result" // how a command ended; the amount has no value, only a text
+	unitResult  = "result" // the result of a command; the amount has only a text, no value
 )
 
-// Texts of amounts that have no value.
+// Texts for amounts that have no numeric value.
 const (
 	didNotHappen = "not in this run"
 	neverShort   = "never short of pods"
@@ -28,39 +28,40 @@ const (
 	notByTheEnd  = "not by the end"
 )
 
-// Outcome is a figure of a run.
+// Outcome is one metric of a run.
 type Outcome struct {
 	Name string `json:"name"`
 	Unit string `json:"unit"` // time, span, latency or count
 	Amount
 
-	key    string // identifies the figure in other runs of the scenario, if Name does not
-	absent string // the text for a run that lacks the figure; "": such runs cannot be compared
-	// misleading is set if the figure is true but would be misread beside that of another run.
+	key    string // identifies the metric across runs of the scenario, if Name does not
+	absent string // text shown for a run that lacks the metric; if "", such runs cannot be compared
+	// misleading is set if the value is correct but would be misread next to that of another run.
 	misleading bool
-	redundant  bool // another figure says the same, or it varies too much to be worth a line in a short comparison
+	redundant  bool // another metric conveys the same, or this one is too noisy for a short comparison
 }
 
 func (o *Outcome) id() string { return cmp.Or(o.key, o.Name) }
 
-// trivial reports whether the figure only says that nothing went wrong.
+// isTrivial reports whether the metric only says that nothing went wrong.
 func (o *Outcome) trivial() bool {
 	return o.Amount == Amount{} || o.None == didNotHappen || o.None == neverShort || o.None == wantsNoPods
 }
 
-// Amount is the value of a figure. Times are in seconds.
+// Amount is the value of a metric. Times are in seconds.
 type Amount struct {
 	Value   float64 `json:"value"`
 	None    string  `json:"none,omitempty"`    // why there is no value
-	AtLeast bool    `json:"atLeast,omitempty"` // a length of time that had not ended when the run did
+	AtLeast bool    `json:"atLeast,omitempty"` // the value is a lower bound, because the interval was still open when the run ended
 }
 
-// Outcomes measures a run: how long something was wrong, and how much. Figures that are 0 are left out.
+// Outcomes returns the metrics of a run: how long problems lasted and how large they were. Metrics that are zero are
+// omitted.
 func Outcomes(run *Run) []Outcome {
 	return slices.DeleteFunc(measure(run), func(o Outcome) bool { return o.trivial() })
 }
 
-// measure returns all figures of a run, those that users notice first.
+// measureRun returns all metrics of a run, with the user-facing ones first.
 func measure(run *Run) []Outcome {
 	if run.After == nil || run.Duration == 0 {
 		return []Outcome{{Name: "all is well again", Unit: unitTime, Amount: Amount{None: "did not begin"}}}
@@ -74,7 +75,7 @@ func countOutcome(name string, n int) Outcome {
 	return Outcome{Name: name, Unit: unitCount, Amount: Amount{Value: float64(n)}}
 }
 
-// trafficOutcomes returns how long each probe got no answer at all, and how many of its requests failed.
+// trafficOutcomes returns, for each probe, its total downtime and its number of failed requests.
 func trafficOutcomes(run *Run) []Outcome {
 	var all []Outcome
 	for _, probe := range run.Traffic {
@@ -85,7 +86,7 @@ func trafficOutcomes(run *Run) []Outcome {
 			unavailable.AtLeast = outage.Open && down
 		}
 		failed := countOutcome(probe.Name+": requests failed", probe.Failed)
-		// If hardly any requests failed outside the times without an answer, their number tells nothing new.
+		// If nearly all failures occurred during downtime, the failure count adds no information.
 		failed.redundant = float64(probe.Failed)*probe.Every.Seconds() <= 1.5*unavailable.Value
 		all = append(all, Outcome{Name: probe.Name + " unavailable", Unit: unitSpan, Amount: unavailable}, failed)
 	}
@@ -93,7 +94,7 @@ func trafficOutcomes(run *Run) []Outcome {
 }
 
 func latencyOutcomes(run *Run) []Outcome {
-	if run.Paused { // the percentiles are those of the whole run
+	if run.Paused { // the percentiles cover the whole run, not just the part so far
 		return nil
 	}
 	var all []Outcome
@@ -106,7 +107,7 @@ func latencyOutcomes(run *Run) []Outcome {
 			telling := p.name == "p50" || p.name == "p99" && probe.Failed == 0
 			all = append(all, Outcome{Name: probe.Name + ": " + p.name, Unit: unitLatency,
 				Amount: Amount{Value: p.took.Seconds()}, redundant: !telling,
-				misleading: probe.Failed > probe.OK/10}) // only successful requests count, so failures look fast
+				misleading: probe.Failed > probe.OK/10}) // only successful requests are measured, so a failing run looks fast
 		}
 	}
 	return all
@@ -152,12 +153,12 @@ func (m *memory) isWorker(name string) bool {
 	return true
 }
 
-// workloadOutcomes returns for each workload when it was complete again, and how many of its pods work at the end.
+// workloadOutcomes returns, for each workload, when it had all its pods again and how many are missing at the end.
 func (m *memory) workloadOutcomes() []Outcome {
 	var all []Outcome
 	for w := range each(m.run.After.Workloads) {
 		complete := Amount{None: neverShort}
-		if w.Wanted == 0 { // as a DaemonSet for which no node is fit
+		if w.Wanted == 0 { // for example, a DaemonSet that matches no node
 			complete = Amount{None: wantsNoPods}
 		}
 		if shortages := m.shortages(w); len(shortages) > 0 {
@@ -190,7 +191,7 @@ func (m *memory) workloadOutcomes() []Outcome {
 	return append(all, countOutcome("pods replaced", replaced), allCreated)
 }
 
-// controlPlaneOutcomes returns how long each part of the control plane could not do its work.
+// controlPlaneOutcomes returns how long each part of the control plane was unavailable.
 func (m *memory) controlPlaneOutcomes() []Outcome {
 	lost := int(m.At(LostWritesChange, "etcd", never).LostWrites)
 	all := []Outcome{
@@ -203,7 +204,7 @@ func (m *memory) controlPlaneOutcomes() []Outcome {
 	for _, component := range components {
 		without := m.timeWithoutLeader(component)
 		outcome := Outcome{Name: properName(component) + " without a leader", Unit: unitSpan, Amount: without}
-		if component == "kube-scheduler" { // which usually shares the fate of the controller manager, just before it
+		if component == "kube-scheduler" { // The scheduler usually fails together with the controller manager, which is the previous entry.
 			manager := all[len(all)-1].Value
 			outcome.redundant = math.Abs(without.Value-manager) <= 0.25*manager
 		}
@@ -224,7 +225,7 @@ func (m *memory) timeWithoutLeader(component string) Amount {
 	return without
 }
 
-// takeovers returns how often another machine became the leader of a component.
+// countTakeovers returns how often a different machine became the leader of a component.
 func (m *memory) takeovers(component string) int {
 	count, last := 0, ""
 	for _, p := range m.periods(LeaderChange, component) {
@@ -239,7 +240,7 @@ func (m *memory) takeovers(component string) int {
 	return count
 }
 
-// timeWithout returns how long no machine had a value of the given kind that fits.
+// timeWithout returns the total time during which no machine's value of the given kind satisfied fits.
 func (m *memory) timeWithout(kind ChangeKind, fits func(Change) bool) Amount {
 	machines := map[string]bool{}
 	var total, since time.Duration
@@ -285,7 +286,7 @@ const (
 	stepNotBegun     = "did not begin"
 )
 
-// stepOutcomes returns how each step of the scenario ended, and how long it took if all of it succeeded.
+// stepOutcomes returns the result of each scenario step, and its duration if it succeeded completely.
 func stepOutcomes(run *Run) []Outcome {
 	var all []Outcome
 	for _, step := range run.Steps {
@@ -313,7 +314,7 @@ func stepOutcomes(run *Run) []Outcome {
 
 // abbreviate returns the first words of a command.
 func abbreviate(command string) string {
-	const longest = 28 // with the rest of a difference, this mostly fits on a line of 80 columns
+	const longest = 28 // keeps a line of the comparison within 80 columns in most cases
 	text := ""
 	for word := range strings.FieldsSeq(FirstLine(command)) {
 		if text != "" && len(text)+1+len(word) > longest {

@@ -15,8 +15,8 @@ func waitsOf(run *Run) (waits []string) {
 	return waits
 }
 
-// TestBothWaitsOfANodesDeathAreKnown: from the last heartbeat to NotReady, and from there to the eviction. A controller
-// manager that takes over in between counts from then.
+// TestNodeWaitsCoverGracePeriodAndToleration checks both waits: from the last heartbeat to NotReady, and from there to
+// the eviction. A controller manager that takes over in between restarts the timer.
 func TestBothWaitsOfANodesDeathAreKnown(t *testing.T) {
 	const second = "worker-1 1:50-6:50 300\u00a0s tolerationSeconds"
 	run := nodeFailure()

@@ -1,17 +1,18 @@
-// Package story tells finished runs: as a story for people, as JSON, JSONL, YAML, JUnit and HTML for everything else.
+// Package story turns simulation runs into reports: a human-readable timeline (the story), diagnoses, forecasts,
+// comparisons and JUnit XML.
 //
-// The story is a pipeline: trace events are gathered into scenes (who, when, one topic), scenes are told as lines by
-// the topic that knows their reasons (a reason nobody foresaw is told by its own message), lines are laid out in
+// The timeline is built in stages. Trace events are grouped into scenes by subject, time and topic. Each topic turns
+// its scenes into lines of text; an event with an unknown reason uses its own message. The lines are then laid out in
 // columns.
 //
-// It leaves out running anything: it gets a Run and writes. It knows of no flags and no terminals beyond a width and
-// whether there is colour.
+// The package knows nothing about flags, and nothing about terminals except width and color support. Its only entry
+// point that runs a simulation is Simulate.
 //
-// What always holds: the same run gives the same text, save for the wall time that the text and HTML reports state;
-// nothing is told that the trace or the two snapshots of the cluster do not show.
+// The same run always gives the same text, apart from the reported wall time. A report states only what the trace and
+// the recorded cluster state show.
 //
-// Start reading at Tell, then topics; phrases.yaml has the sentences, text.go lays out what Tell returns, why.go
-// follows causes. Package layout fits text into a page's width, package printable makes it safe to show.
+// Start reading at BuildScenes, then topics. phrases.yaml holds the wording, text.go lays out the scenes, and why.go
+// follows causal chains. Package layout wraps text, and package printable sanitizes it.
 package story
 
 import (
@@ -35,61 +36,61 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Run is one finished run of a scenario, with all that reports tell of it.
+// RunRecord holds everything that reports need to know about one run of a scenario.
 type Run struct {
 	Name, Title string
-	Source      string // what to type to mean this scenario: its name, or a file; "": the name
-	File        string // that it was read from; "" for a built-in one
-	Level       string // beginner, intermediate, advanced
-	Lesson      string `text:"lines"` // Markdown
-	Drill       bool   // the scenario has one, too
-	Kubernetes  string // v1.36
-	Cluster     string // v1.36, 3 stacked control plane nodes, 4 workers in zones a b c
+	Source      string // command-line argument that selects this scenario (a name or a file); "" means Name
+	File        string // path of the scenario file; "" for a built-in scenario
+	Level       string // beginner, intermediate or advanced
+	Lesson      string `text:"lines"` // the lesson text, in Markdown
+	Drill       bool   // the scenario can also be run as a drill
+	Kubernetes  string // Kubernetes version, such as v1.36
+	Cluster     string // summary such as "v1.36, 3 stacked control plane nodes, 4 workers in zones a b c"
 	Seed        uint64
-	Duration    time.Duration // virtual, since the start
-	From        time.Duration // the story tells what has happened since then; what came before is known
-	Wall        time.Duration // what it took to run; never part of anything that must be repeatable
+	Duration    time.Duration // virtual time since the scenario started
+	From        time.Duration // the timeline covers only events from this time on
+	Wall        time.Duration // wall-clock time of the run; never included in output that must be reproducible
 	Passed      bool
-	Unjudged    bool // it has no expectations, because settings were changed; Passed is then true
-	Paused      bool // it goes on after Duration: nothing can be said yet of what never happens
+	Unjudged    bool // expectations were skipped because settings were changed; Passed is then true
+	Paused      bool // the run continues after Duration, so reports must not claim that something never happens
 
-	Trace  []sim.Event `text:"-"` // in order; all, or those that the story needs
-	Start  sim.Time    // of the scenario, in the trace's time
-	Epoch  time.Time   // what clocks show at the trace's time 0
-	Dated  bool        // the scenario says what they show at its start
-	Before *Snapshot   // at the start; nil if unknown
-	After  *Snapshot   // at the end; nil if unknown
-	// Pods are all that were there from the start on, in the order in which they appeared, and Changes how machines,
-	// nodes and leaders changed; times in the trace's.
+	Trace  []sim.Event `text:"-"` // events in order: either all of them or only those the timeline needs
+	Start  sim.Time    // trace time at which the scenario started
+	Epoch  time.Time   // simulated wall-clock time at trace time 0
+	Dated  bool        // the scenario sets the date at which it starts
+	Before *Snapshot   // cluster state at the start; nil if unknown
+	After  *Snapshot   // cluster state at the end; nil if unknown
+	// Pods lists every pod that existed during the scenario, in creation order. Changes lists the state changes of
+	// machines, nodes and leaders. Both use trace time.
 	Pods    []*PodLife
 	Changes []Change
-	History *history.History `text:"-"` // nil if none was kept
-	Log     *sim.Trace       `text:"-"` // every event, also later ones than Duration
+	History *history.History `text:"-"` // nil if no history was kept
+	Log     *sim.Trace       `text:"-"` // all events, including those after Duration
 
-	Result       *runner.Result `text:"-"` // for programs: nothing in it is cleaned
+	Result       *runner.Result `text:"-"` // the unsanitized result, for machine-readable output
 	Steps        []runner.StepResult
-	Notes        []scenario.Note // up to Duration, in order
+	Notes        []scenario.Note // the author's notes up to Duration, in order
 	Expectations []runner.ExpectationResult
 	Traffic      []runner.TrafficResult
 	Guidance     []runner.Crossing
 
-	Changed    string   // the changed settings, as Scenario.ChangesText writes them
-	Remarks    []string // what else the changed settings have changed
-	Warnings   []string // about changed settings that have no effect
-	Diff       *Diff    // against the unchanged scenario; nil if there is no comparison
+	Changed    string   // the changed settings, formatted by Scenario.ChangesText
+	Remarks    []string // side effects of the changed settings
+	Warnings   []string // warnings about changed settings that have no effect
+	Diff       *Diff    // comparison with the unchanged scenario; nil if there is none
 	Suggestion string   // a command that runs the scenario with a further change; "" for none
 }
 
-// Date returns what clocks show at a time since the start.
+// Date returns the simulated wall-clock time at offset t from the scenario's start.
 func (r *Run) Date(t time.Duration) time.Time { return r.Epoch.Add(r.Start.Duration() + t) }
 
-// Word is what to type to mean this scenario, in quotes if a shell needs them.
+// ScenarioArg returns the shell-quoted command-line argument that selects this scenario.
 func (r *Run) Word() string { return printable.Quoted(cmp.Or(r.Source, r.Name)) }
 
-// Clean makes all texts of the run safe to show: they come from files and commands of strangers.
+// Sanitize makes all text in the run safe to display, since it may come from untrusted files and commands.
 func (r *Run) Clean() {
 	printable.Clean(r)
-	own := false // the trace is the kernel's until something in it has to change
+	own := false // The trace is shared with the kernel, so it is copied before the first change.
 	for i, e := range r.Trace {
 		if printable.Clean(&e); e != r.Trace[i] {
 			if !own {
@@ -100,7 +101,7 @@ func (r *Run) Clean() {
 	}
 }
 
-// event returns the event with that ID, nil if Trace has none.
+// eventByID returns the event with the given ID, or nil if it is not in Trace.
 func (r *Run) event(id sim.EventID) *sim.Event {
 	i, there := slices.BinarySearchFunc(r.Trace, id, func(e sim.Event, id sim.EventID) int {
 		return cmp.Compare(e.Seq, id)
@@ -114,12 +115,12 @@ func (r *Run) event(id sim.EventID) *sim.Event {
 // States indexes the changes of a run, to look up the true state of the cluster at any time.
 type States struct {
 	run    *Run
-	of     map[property][]Change // oldest first
-	starts map[string][]sim.Time // of containers, by pod, after a machine was switched on; nil: nobody has asked yet
-	ended  map[string]sim.Time   // when a kubelet last evicted a pod; nil: nobody has asked yet
+	of     map[property][]Change // changes by property, oldest first
+	starts map[string][]sim.Time // container start times by pod, after the first power-on or restore; built lazily
+	ended  map[string]sim.Time   // time of the latest kubelet eviction by pod; built lazily
 }
 
-// States returns what is known of the run's changes.
+// States returns an index of the run's state changes.
 func (r *Run) States() *States {
 	s := &States{run: r, of: map[property][]Change{}}
 	for _, c := range r.Changes {
@@ -140,10 +141,11 @@ func (s *States) At(kind ChangeKind, name string, t sim.Time) Change {
 	return Change{T: s.run.Start, Kind: kind, Name: name}
 }
 
-// Those returns the sorted names of the machines or nodes that are in one of the given states at the end of the run.
+// NamesInState returns the sorted names of the machines or nodes that are in one of the given states at the end of the
+// run.
 func (s *States) Those(kind ChangeKind, states ...State) []string {
 	var names []string
-	for key, changes := range s.of { // any order: sorted
+	for key, changes := range s.of { // any order: the names are sorted afterward
 		if key.kind == kind && slices.Contains(states, changes[len(changes)-1].State) {
 			names = append(names, key.name)
 		}
@@ -152,9 +154,9 @@ func (s *States) Those(kind ChangeKind, states ...State) []string {
 	return names
 }
 
-// Back reports whether a pod's machine is on, and the pod has started since that was last switched on, or a backup of
-// etcd brought it back, if that has happened at all. Until an API server answers the kubelet, it starts none, while the
-// API calls them Running.
+// ContainersRunning reports whether a pod's machine is on and the pod has started since the latest reboot or etcd
+// restore, if any. After a reboot the kubelet starts no pods until it reaches an API server, although the API still
+// shows them as Running.
 func (s *States) Back(pod, machine string, t sim.Time) bool {
 	from, boot := s.At(RestoreChange, pod, t).T, s.At(PowerChange, machine, t)
 	if boot.State == MachineDown {
@@ -168,7 +170,7 @@ func (s *States) Back(pod, machine string, t sim.Time) bool {
 	})
 }
 
-// Evicted reports whether a pod's kubelet has evicted it. The API does not hear of that while the node is cut off.
+// Evicted reports whether a pod's kubelet has evicted it. The API does not show that while the node is partitioned.
 func (s *States) Evicted(pod string) bool {
 	if s.ended == nil {
 		s.ended = map[string]sim.Time{}
@@ -178,7 +180,7 @@ func (s *States) Evicted(pod string) bool {
 			}
 		}
 		for _, p := range s.run.Pods {
-			if p.Created > s.ended[p.Name] { // a StatefulSet has made another of the same name
+			if p.Created > s.ended[p.Name] { // A StatefulSet has recreated the pod under the same name.
 				delete(s.ended, p.Name)
 			}
 		}
@@ -186,7 +188,8 @@ func (s *States) Evicted(pod string) bool {
 	return s.ended[pod] > 0
 }
 
-// started returns when containers of a pod started after the first event that Back asks for.
+// containerStartTimes returns when a pod's containers started, counting only starts after the run's first power-on or
+// etcd restore.
 func (s *States) started(pod string) []sim.Time {
 	if s.starts != nil {
 		return s.starts[pod]
@@ -223,11 +226,11 @@ func (s *States) wasOff(machine string, from, to sim.Time) bool {
 	})
 }
 
-// Until returns the run as it stood at an earlier time, when nobody knew what was to come.
+// Until returns the run as it was at the earlier time t, without any later information.
 func (r *Run) Until(t time.Duration) *Run {
 	now := r.Start.Add(t)
 	past := *r
-	past.Duration, past.Paused, past.Lesson = max(t, 1), true, "" // 1: it has begun
+	past.Duration, past.Paused, past.Lesson = max(t, 1), true, "" // at least 1ns, because a zero Duration means that the run never began
 	past.Trace = upTo(r.Trace, func(e sim.Event) bool { return e.T > now })
 	past.Changes = upTo(r.Changes, func(c Change) bool { return c.T > now })
 	past.Steps = upTo(r.Steps, func(s runner.StepResult) bool { return s.T > t })
@@ -241,7 +244,7 @@ func (r *Run) Until(t time.Duration) *Run {
 	if t < r.Duration {
 		past.After = nil
 	}
-	if h := r.History; h != nil && t < r.Duration { // what is known of the end is known of each moment
+	if h := r.History; h != nil && t < r.Duration { // With a history, the end-of-run snapshot can be rebuilt for any time.
 		objects := func(res *api.Resource) []api.Object { return h.Objects(res, now) }
 		past.After = &Snapshot{Etcd: h.Etcd(now), Workloads: workloads(objects)}
 		for _, p := range past.Pods {
@@ -265,7 +268,7 @@ func (r *Run) Until(t time.Duration) *Run {
 	return &past
 }
 
-// upTo returns the elements before the first that is too late.
+// takeUntil returns the elements before the first one for which late returns true.
 func upTo[T any](all []T, late func(T) bool) []T {
 	if end := slices.IndexFunc(all, late); end >= 0 {
 		return all[:end:end]
@@ -273,7 +276,7 @@ func upTo[T any](all []T, late func(T) bool) []T {
 	return all
 }
 
-// until returns what was known of the pod's life at that time.
+// asOf returns the pod's lifecycle as it was known at the given time.
 func (p *PodLife) until(now sim.Time) *PodLife {
 	past := *p
 	for _, moment := range []*sim.Time{&past.Scheduled, &past.Ready, &past.Marked, &past.Gone} {
@@ -291,16 +294,17 @@ func (p *PodLife) until(now sim.Time) *PodLife {
 	return &past
 }
 
-// Left reports whether nobody waits for the pod: it has done its work, or another may already have taken its place.
+// IsRetired reports whether the pod is no longer expected to run: it has completed, or its controller may already have
+// replaced it.
 func (p *PodLife) Left() bool {
 	completed := p.last().Status == "Completed" && (p.Ended > 0 || kind(p.Owner) == "job")
 	return completed || p.Ended > 0 && !p.bare() || p.Leaving() && kind(p.Owner) != "statefulset"
 }
 
-// There reports whether the API has the pod at the end of the run.
+// Exists reports whether the pod object exists at the end of the run.
 func (p *PodLife) There() bool { return p.Gone == never }
 
-// Leaving reports whether the pod is marked for deletion and still there.
+// IsTerminating reports whether the pod is marked for deletion but still exists.
 func (p *PodLife) Leaving() bool { return p.Marked != never && p.Gone == never }
 
 // Period is an interval, measured from the scenario's start.
@@ -328,13 +332,13 @@ func (s *States) periods(kind ChangeKind, name string) []changePeriod {
 	return slices.DeleteFunc(all, func(p changePeriod) bool { return p.From == p.To })
 }
 
-// Silence is an interval in which a probe sent no requests, because its machine was off or paused.
+// ProbeGap is an interval in which a probe sent no requests, because its machine was off or paused.
 type Silence struct {
 	Period
 	Cause hardware.FaultKind // FaultPoweredOff or FaultMachinePaused
 }
 
-// Silences returns the intervals in which a probe sent no requests, in order.
+// ProbeGaps returns the intervals in which a probe sent no requests, in order.
 func (r *Run) Silences(t *runner.TrafficResult) []Silence {
 	var all []Silence
 	states := r.States()
@@ -352,13 +356,13 @@ func (r *Run) Silences(t *runner.TrafficResult) []Silence {
 	return all
 }
 
-// Wait is what the control plane waited for before it called a node NotReady, or before it evicted its pods.
+// NodeWait is a timeout that the control plane waited out before it marked a node NotReady or evicted its pods.
 type Wait struct {
 	Node, Setting string
 	Period
 }
 
-// NodeWaits returns the waits because of nodes, in the order in which they ended.
+// NodeWaits returns the run's node timeouts in the order in which they expired.
 func (r *Run) NodeWaits() (all []Wait) {
 	m, known := remember(r), map[string]time.Duration{}
 	for e := range each(r.Trace) {
@@ -369,7 +373,7 @@ func (r *Run) NodeWaits() (all []Wait) {
 			continue
 		}
 		node, from, to := onNode(m, e), max(m.since(m.counts(e, since)), 0), m.since(e.T)
-		if known[node] <= from+time.Second { // else it is that of another pod
+		if known[node] <= from+time.Second { // otherwise this wait was already recorded for another pod on the node
 			all = append(all, Wait{node, e.Setting, Period{from, to, Span((to - from).Round(time.Second))}})
 			known[node] = to
 		}
@@ -377,10 +381,10 @@ func (r *Run) NodeWaits() (all []Wait) {
 	return all
 }
 
-// jobTime is what a CronJob adds to its name for each Job: the time in minutes.
+// cronJobSuffix matches the timestamp, in minutes, that a CronJob appends to the name of each Job.
 var jobTime = regexp.MustCompile(`-\d{8}$`)
 
-// Family is the workload of a pod, and of the Jobs of a CronJob that CronJob.
+// TopLevelWorkload returns the name of the pod's workload, or of the CronJob if a CronJob created the pod's Job.
 func (p *PodLife) Family() string {
 	if kind(p.Owner) == "job" {
 		return jobTime.ReplaceAllString(p.Workload, "")
@@ -388,16 +392,16 @@ func (p *PodLife) Family() string {
 	return p.Workload
 }
 
-// Replaced returns the name of the pod whose place a pod has taken, by the name of the new one.
+// ReplacedPods maps the name of each replacement pod to the name of the pod that it replaced.
 func (r *Run) Replaced() map[string]string {
 	names := map[string]string{}
-	for p, old := range remember(r).replaces { // any order: each has its own entry
+	for p, old := range remember(r).replaces { // any order: each pod sets its own map entry
 		names[p.Name] = short(old.Name)
 	}
 	return names
 }
 
-// Describe says what a cluster is made of: v1.36, 3 stacked control plane nodes, 4 workers in zones a b c.
+// DescribeCluster summarizes a cluster spec, as in "v1.36, 3 stacked control plane nodes, 4 workers in zones a b c".
 func Describe(c *spec.Cluster) string {
 	planes, workers := Count(c.ControlPlanes, "control plane node"), Count(len(c.Workers), "worker")
 	switch {
@@ -419,13 +423,14 @@ func Describe(c *spec.Cluster) string {
 		workers += fmt.Sprintf(", %s a second", Count(c.Load.Writes, "extra write"))
 	}
 	release := c.Kubernetes
-	if r, err := api.ParseRelease(release); err == nil && r.Patch != 0 { // v1.28 means v1.28.5
+	if r, err := api.ParseRelease(release); err == nil && r.Patch != 0 { // show the full version: v1.28 stands for v1.28.5
 		release = r.Version()
 	}
 	return release + ", " + planes + ", " + workers
 }
 
-// Play runs a scenario with a seed. Its error means that ksim could not run it.
+// Simulate runs a scenario with the given seed. An error means that ksim could not run it, not that an expectation
+// failed.
 func Play(s *scenario.Scenario, seed uint64, o runner.Options) (*Run, error) {
 	began := time.Now()
 	o.Seed = &seed
@@ -435,7 +440,7 @@ func Play(s *scenario.Scenario, seed uint64, o runner.Options) (*Run, error) {
 	}
 	defer r.Kernel.Close()
 	err = r.Prepare()
-	result := r.GiveUp(err) // nil: it has begun, or ksim has failed
+	result := r.GiveUp(err) // nil if the run started, or if the error is internal to ksim
 	if err != nil && result == nil {
 		return nil, err
 	}
@@ -456,14 +461,14 @@ func Play(s *scenario.Scenario, seed uint64, o runner.Options) (*Run, error) {
 	return run, nil
 }
 
-// Of returns the report of a run, or of its last part, with the events that the story needs.
+// NewRunRecord returns the record of a run, or of its latest part, with the events that the timeline needs.
 func Of(r *runner.Run, result *runner.Result, recorder *Recorder) *Run {
 	s := r.Scenario
 	run := &Run{Name: s.Name, Title: s.Title, Level: s.Level, Lesson: s.Lesson, Drill: drill.Is(s),
 		Kubernetes: s.Spec.Kubernetes, Cluster: Describe(s.Spec), Seed: r.Seed, Duration: time.Duration(result.Duration),
 		Passed: result.Verdict != runner.Fail, Start: r.Start, Epoch: r.Kernel.Wall(0),
 		Dated: !s.Cluster.Clock.IsZero(), Trace: r.Kernel.Trace().Told(), Log: r.Kernel.Trace(), Result: result}
-	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations) // Clean changes them
+	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations) // cloned because Sanitize modifies them
 	run.Unjudged = !s.Judged()
 	run.Changed = s.ChangesText()
 	run.Remarks = slices.Clone(s.Remarks)
@@ -473,7 +478,7 @@ func Of(r *runner.Run, result *runner.Result, recorder *Recorder) *Run {
 	return run
 }
 
-// Sends says what a probe sends: requests to the Service web from worker-2, 5 a second.
+// DescribeProbe describes what a probe sends, as in "requests to the Service web from worker-2, 5 a second".
 func Sends(t *runner.TrafficResult) string {
 	what := cmp.Or(map[string]string{"write": "writes to the API", "read": "reads from the API",
 		"repair": "pods deleted, each must be replaced", "schedule": "pods created, each must get a node",

@@ -20,21 +20,21 @@ type Line struct {
 	Text string
 }
 
-// Scene is what one subject went through at one time, told in one place.
+// Scene is one timeline entry: related events about one subject at about the same time.
 type Scene struct {
-	T     time.Duration // since the start
+	T     time.Duration // time since the scenario started
 	Who   string
-	Act   bool               // done by the outside world
-	Note  bool               // a remark of the author
-	Step  *runner.StepResult // that did it
+	Act   bool               // the scene is a scenario step or user command
+	Note  bool               // the scene is a note by the scenario's author
+	Step  *runner.StepResult // the step that the scene shows, if Act is set
 	Lines []Line
 
 	topic  *topic
-	events []*sim.Event // that the scene tells, in order
-	joined []string     // the subjects, if the scene tells of several
+	events []*sim.Event // the events shown in this scene, in order
+	joined []string     // all subjects, if several scenes were merged into this one
 }
 
-// all returns the subjects of the scene.
+// subjects returns the subjects of the scene.
 func (s *Scene) all() []string {
 	if s.joined != nil {
 		return s.joined
@@ -42,10 +42,10 @@ func (s *Scene) all() []string {
 	return []string{s.Who}
 }
 
-// last is when the last event of the scene happened.
+// lastEventTime returns the time of the scene's last event.
 func (s *Scene) last() sim.Time { return s.events[len(s.events)-1].T }
 
-// Tell gathers a run's events into scenes, in order of time, and tells each.
+// BuildScenes groups a run's events into scenes in chronological order, and generates the text of each.
 func Tell(run *Run) []Scene {
 	m, done := remember(run), acts{typed: map[sim.EventID]*Scene{}}
 	for step := range each(run.Steps) {
@@ -82,14 +82,15 @@ func Tell(run *Run) []Scene {
 	return slices.DeleteFunc(explained(run, told), func(s Scene) bool { return s.T < run.From })
 }
 
-// gather puts events that belong together into a scene, but for those of steps.
+// groupEvents groups related events into scenes. Events that belong to a step are attached to that step's scene
+// instead.
 func gather(m *memory, done *acts) (scenes []*Scene) {
 	events := append(slices.Collect(m.events()), m.unsaid()...)
 	slices.SortStableFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
-	open := map[string]*Scene{} // by topic and subject
-	told := map[string]*Scene{} // by what was said: what is said again belongs to the same scene
+	open := map[string]*Scene{} // latest scene by topic and subject
+	told := map[string]*Scene{} // scene by message text, so that repeats join the same scene
 	for _, e := range events {
-		if e.Reason == "Step" { // what goes on after the outside world has acted is told anew
+		if e.Reason == "Step" { // After each step, recurring events are reported again.
 			clear(told)
 		}
 		now := m.since(e.T)
@@ -99,7 +100,7 @@ func gather(m *memory, done *acts) (scenes []*Scene) {
 		t := topicOf(e)
 		who, said := t.subject(m, e), ""
 		of := fmt.Sprint(t.name, who, now < m.run.From)
-		if t == &plain || t == &podLife { // a container crashes again and again, a service comes and goes
+		if t == &plain || t == &podLife { // these topics have recurring events, such as a crash-looping container or a flapping service
 			said = of + e.Object + timestamp.ReplaceAllString(sentence(e), "")
 		}
 		s := told[said]
@@ -122,12 +123,12 @@ func gather(m *memory, done *acts) (scenes []*Scene) {
 // timestamp matches the times in a program's message, which make each repetition of an error look new.
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 
-// loopWindow is how long after something happened it happens again rather than anew. The longest back-off of containers
-// and images is five minutes.
+// loopWindow is the longest gap after which an event still counts as a repeat. The maximum backoff for containers and
+// image pulls is five minutes.
 const loopWindow = 330 * time.Second
 
-// unsaid makes events of what the trace does not tell, from what the recorder has seen: pods that were gone long after
-// they were marked for deletion, and machines that failed while nobody was there to notice.
+// syntheticEvents derives events that the trace lacks from the recorded state: pods removed long after they were marked
+// for deletion, and machine failures that went undetected because no controller manager was active.
 func (m *memory) unsaid() []*sim.Event {
 	var all []*sim.Event
 	for _, p := range m.run.Pods {
@@ -136,7 +137,7 @@ func (m *memory) unsaid() []*sim.Event {
 				Details: sim.Details{How: how}})
 		}
 	}
-	const soon = 2 * time.Minute // chosen: longer than any usual grace period
+	const soon = 2 * time.Minute // A heuristic: longer than any usual grace period.
 	for _, c := range m.run.Changes {
 		later := c.T.Add(soon)
 		if c.Kind == PowerChange && c.State == MachineDown && c.T > m.run.Start && m.since(later) <= m.run.Duration &&
@@ -148,9 +149,10 @@ func (m *memory) unsaid() []*sim.Event {
 	return all
 }
 
-// ending says how a pod was removed, as phrases.yaml knows it; "": soon after it was marked for deletion, or not yet.
+// removalVariant returns the phrases.yaml variant that describes how a pod was removed. It returns "" if the pod still
+// exists or was removed promptly.
 func (m *memory) ending(p *PodLife) string {
-	returns := func(o *PodLife) bool { // a static pod has a new manifest
+	returns := func(o *PodLife) bool { // a static pod is recreated when its manifest changes
 		return o.Name == p.Name && o.Created >= p.Gone && o.Created.Sub(p.Gone) < time.Minute
 	}
 	took := p.Gone.Sub(p.Marked)
@@ -162,7 +164,7 @@ func (m *memory) ending(p *PodLife) string {
 	case kind(p.Owner) == "node":
 		return "Withdrawn"
 	case p.Marked == never, took < time.Minute && m.At(NodeChange, p.Node, p.Marked).State != NodeUnknown,
-		m.said("DeletionByPodGC", p.Name) != nil: // which is told for itself
+		m.said("DeletionByPodGC", p.Name) != nil: // the garbage collector's event is reported separately
 		return ""
 	case !m.powered(p.Node, p.Gone):
 		return "Erased"
@@ -176,10 +178,10 @@ func (m *memory) ending(p *PodLife) string {
 	return "Confirmed"
 }
 
-// removedByKubelet reports whether a pod's kubelet has deleted its object. If anybody else deletes a mirror pod, its
-// static pod goes on running.
+// removedByKubelet reports whether the pod's own kubelet deleted the pod object. If anyone else deletes a mirror pod,
+// the static pod keeps running.
 func (m *memory) removedByKubelet(p *PodLife) bool {
-	const near = time.Second // chosen: more than the answer to a write takes
+	const near = time.Second // A heuristic: longer than the latency of an API write.
 	log := m.run.Log
 	if log == nil {
 		return false
@@ -193,33 +195,33 @@ func (m *memory) removedByKubelet(p *PodLife) bool {
 	return false
 }
 
-// leftOut reports whether the story tells an event with others, or not at all.
+// isOmitted reports whether an event is left out of the timeline, because it is unimportant or covered by others.
 func (m *memory) leftOut(e *sim.Event) bool {
-	return e.Reason == "PodGone" && len(m.run.Pods) > 0 || // unsaid knows more of that
-		e.Reason == "Started" && len(m.said("ContainerDied", e.Object)) > 2 || // in a crash loop each end has a start
+	return e.Reason == "PodGone" && len(m.run.Pods) > 0 || // syntheticEvents reports pod removal in more detail
+		e.Reason == "Started" && len(m.said("ContainerDied", e.Object)) > 2 || // in a crash loop, every exit is followed by a start
 		e.Reason == "LeaderElection" && e.How == "Released" && !m.idle(e) ||
-		e.Reason == "MemberStopping" || // MemberStopped follows
+		e.Reason == "MemberStopping" || // a MemberStopped event follows
 		m.failsAgain(e) || m.healed(e) || m.renewing(e) || topicOf(e) == &podLife && m.arriving(e)
 }
 
-// healthCheck reports whether an event is part of the Job by which kubeadm tries the cluster before an upgrade, or of a
-// probe. Of the first only what goes wrong matters to a reader; the second tells by itself what went wrong.
+// isHealthCheckEvent reports whether an event belongs to a probe, or is a non-failure event of kubeadm's pre-upgrade
+// health check Job. Probes report their own failures.
 func healthCheck(e *sim.Event) bool {
 	return ofProbe(e.Object) || namespace(e.Object) == "kube-system" && toneOf(e) != Loss &&
 		strings.HasPrefix(short(e.Object), "upgrade-health-check-")
 }
 
-// ofProbe reports whether an object is there only because a probe asks whether there can be any.
+// isProbeObject reports whether an object was created by a probe.
 func ofProbe(object string) bool {
 	return namespace(object) == "kube-system" && strings.HasPrefix(short(object), "probe-")
 }
 
-// inOrder sorts scenes by time. A step stands before what it causes, but after what it waited for, which is told a
-// moment later: that has an earlier cause.
+// sortScenes sorts scenes by time. A step comes before its effects but after the condition that it waited for, even
+// though that condition's event is emitted slightly later.
 func inOrder(scenes []*Scene) {
-	const moment = 100 * time.Millisecond // chosen: from a write to the event that tells of it
+	const moment = 100 * time.Millisecond // A heuristic: the delay between a write and the event that reports it.
 	slices.SortStableFunc(scenes, func(a, b *Scene) int {
-		// Steps know their time to the microsecond.
+		// Step times have only microsecond precision.
 		return cmp.Or(cmp.Compare(a.T.Round(time.Microsecond), b.T.Round(time.Microsecond)), actsFirst(a.Act, b.Act),
 			cmp.Compare(a.T, b.T))
 	})
@@ -230,7 +232,7 @@ func inOrder(scenes []*Scene) {
 	}
 }
 
-// actsFirst compares what the outside world did with what followed.
+// actionsFirst is a comparison function that orders steps and user commands before other entries.
 func actsFirst(a, b bool) int {
 	switch {
 	case a == b:
@@ -241,19 +243,20 @@ func actsFirst(a, b bool) int {
 	return 1
 }
 
-// precedes reports whether a scene began with something that was caused before the step was typed.
+// precedes reports whether the scene's first event was caused before the given step started.
 func (s *Scene) precedes(step *Scene) bool {
 	return len(s.events) > 0 && len(step.events) > 0 && !s.Act && s.events[0].Cause < step.events[0].Seq
 }
 
-// acts are the scenes of steps, in their order, and by the event that says that one was typed.
+// actionScenes holds the scenes of steps, both in order and indexed by the event that started them.
 type acts struct {
-	scenes []*Scene // also of faults that a step's script causes after a while, as in a loop with sleep
+	scenes []*Scene // includes scenes for faults that a script injects after a delay, as in a loop with sleep
 	typed  map[sim.EventID]*Scene
-	last   *Scene // to which something was done
+	last   *Scene // the scene that most recently received an event
 }
 
-// take gives what the outside world did to the step that did it, and reports whether there is one.
+// attach adds a command or fault event to the scene of the step that caused it, and reports whether it consumed the
+// event.
 func (a *acts) take(e *sim.Event, t time.Duration) bool {
 	act := a.typed[e.Cause]
 	switch {
@@ -272,7 +275,7 @@ func (a *acts) take(e *sim.Event, t time.Duration) bool {
 		act = a.typed[e.Seq]
 	case e.Level != sim.Fault:
 		return false
-	case act == nil && a.last != nil && t-a.last.T < sameAct: // it does several things, each caused by the one before
+	case act == nil && a.last != nil && t-a.last.T < sameAct: // one command can cause a chain of fault events
 		act = a.last
 	}
 	if act == nil {
@@ -285,11 +288,12 @@ func (a *acts) take(e *sim.Event, t time.Duration) bool {
 	return true
 }
 
-// sameAct is within which time of a command a fault belongs to it. chosen: a script that waits does so for longer.
+// sameActionWindow is how soon after a command a fault must occur to be attributed to it. A heuristic: scripts that
+// sleep do so for longer.
 const sameAct = time.Second
 
-// effects tells what a command did to whom, where the command does not name them: fault crash etcd/leader. Machines to
-// which the same was done share a line.
+// describeEffects lists the machines that a command affected, if the command does not name them, as in "fault crash
+// etcd/leader". Machines with the same fault share a line.
 func effects(act *Scene) []Line {
 	if n := len(act.events); n > 1 && act.events[0].Reason == "ClientRequest" {
 		return []Line{{Explain, "and " + Count(n-1, "more change")}}
@@ -304,13 +308,13 @@ func effects(act *Scene) []Line {
 
 func isMachineFault(e *sim.Event) bool { return e.Message != "" && kind(e.Object) == "machine" }
 
-// faultLines says what a step did to machines: cp-2 and cp-3 lose power.
+// faultLines describes the faults that a step injected into machines, as in "cp-2 and cp-3 lose power".
 func faultLines(act *Scene) []Line {
 	var done groups[string]
 	for _, e := range only(act.events, isMachineFault) {
 		machine := short(e.Object)
 		what, its := strings.CutPrefix(sentence(e), machine+" ")
-		if !its || e.Reason == "NetworkPartitioned" { // which says the same of every machine
+		if !its || e.Reason == "NetworkPartitioned" { // a partition has the same message for every machine
 			what, machine = sentence(e), ""
 		}
 		done.add(what, machine)
@@ -323,8 +327,8 @@ func faultLines(act *Scene) []Line {
 	return lines
 }
 
-// nameAfterFault gives a step without a name the fault that it caused as its headline, if it is a single command that
-// caused one kind of fault.
+// nameAfterFault uses the injected fault as the headline of an unnamed step, if the step is a single command that
+// injected one kind of fault.
 func nameAfterFault(act *Scene) {
 	lines := faultLines(act)
 	if len(lines) != 1 || act.Step.Headline() != "" || strings.ContainsAny(act.Step.Command, ";\n") {
@@ -336,7 +340,7 @@ func nameAfterFault(act *Scene) {
 	act.Lines = slices.DeleteFunc(act.Lines, func(l Line) bool { return l == lines[0] })
 }
 
-// find returns the first event of the scene that has a reason, nil if none does.
+// findEvent returns the scene's first event with the given reason, or nil.
 func (s *Scene) find(reason string) *sim.Event {
 	for _, e := range s.events {
 		if e.Reason == reason {
@@ -346,10 +350,10 @@ func (s *Scene) find(reason string) *sim.Event {
 	return nil
 }
 
-// together joins scenes that tell the same of different nodes or probes at about the same time, but for those before a
-// time with those after it.
+// mergeSimilarScenes merges scenes that report the same thing about different nodes or probes at about the same time.
+// It never merges across the time from.
 func together(scenes []*Scene, from time.Duration) []*Scene {
-	const near = 15 * time.Second // chosen: a heartbeat's rhythm, and a look at the nodes
+	const near = 15 * time.Second // A heuristic: one heartbeat interval plus one node monitor period.
 	first := map[string]*Scene{}
 	return slices.DeleteFunc(scenes, func(s *Scene) bool {
 		if s.Act {
@@ -373,7 +377,7 @@ func together(scenes []*Scene, from time.Duration) []*Scene {
 	})
 }
 
-// says is what a scene tells, without its subject; "" if no others can be joined with it.
+// mergeKey returns the scene's content without its subject, or "" if the scene cannot be merged with others.
 func (s *Scene) says() string {
 	switch s.topic {
 	case &traffic:
@@ -388,16 +392,16 @@ func (s *Scene) says() string {
 	return ""
 }
 
-// manyAlike is from how many scenes on that tell the same of different subjects only the first is told. chosen: a zone
-// of a small cluster is still told node by node; nobody reads a hundred.
+// collapseThreshold is the number of similar scenes from which only the first is shown. A heuristic: a zone of a small
+// cluster is still listed node by node.
 const manyAlike = 10
 
-// crowds leaves only the first of many scenes that tell the same between two acts of the outside world.
+// collapseSimilarScenes keeps only the first of many similar scenes between two steps, and adds a summary of the rest.
 func crowds(scenes []*Scene) {
 	type crowd struct {
 		topic *topic
 		tone  Tone
-		acts  int // so many were before
+		acts  int // number of preceding steps
 	}
 	acts, crowds := 0, map[crowd][]*Scene{}
 	for _, s := range scenes {
@@ -408,7 +412,7 @@ func crowds(scenes []*Scene) {
 			crowds[of] = append(crowds[of], s)
 		}
 	}
-	for _, all := range crowds { // any order: each has its own scenes
+	for _, all := range crowds { // any order: each group has its own scenes
 		if len(all) < manyAlike {
 			continue
 		}
@@ -419,7 +423,7 @@ func crowds(scenes []*Scene) {
 	}
 }
 
-// likewise says how many followed the first of some scenes, and until when.
+// summarizeCollapsed says how many similar scenes followed the first one, and until when.
 func likewise(all []*Scene) string {
 	subjects, pods := map[string]bool{}, map[string]bool{}
 	for _, s := range all {

@@ -12,15 +12,15 @@ import (
 	"ksim/sim"
 )
 
-// DecisiveSettings returns the names of the settings that decided when something in the story happened, in the order
-// in which they first did.
+// DecisiveSettings returns the names of the settings that determined the timing of a timeline event, in order of first
+// use.
 func (r *Run) DecisiveSettings() []string {
 	var names []string
 	for e := range each(r.Trace) {
 		if e.Setting == "" || e.Level < sim.Story || e.T < r.Start {
 			continue
 		}
-		name, _, _ := strings.Cut(e.Setting, " ") // some have their value, as in "fall 3" and "hairpin: fails"
+		name, _, _ := strings.Cut(e.Setting, " ") // some settings include their value, as in "fall 3" and "hairpin: fails"
 		name = strings.TrimSuffix(name, ":")
 		if !slices.Contains(names, name) {
 			names = append(names, name)
@@ -29,7 +29,7 @@ func (r *Run) DecisiveSettings() []string {
 	return names
 }
 
-// WriteSettings writes the settings that matter to a scenario, and how to change one.
+// WriteSettings writes a table of the settings that affect a scenario, followed by how to change them.
 func WriteSettings(w io.Writer, run *Run, settings []scenario.Setting, style Style) {
 	page := layout.Page{Writer: w, Width: style.Width}
 	rows := [][]string{{"SETTING", "VALUE", "MEANING"}}

@@ -19,7 +19,8 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew; read the difference before keeping it")
 
-// nodeFailure is a run made by hand: one worker loses power, its pods move, it comes back empty.
+// nodeFailureRun returns a hand-built run in which a worker loses power, its pods are replaced, and it comes back
+// empty.
 func nodeFailure() *Run {
 	web := func(name, node string) *PodLife {
 		return &PodLife{Name: "pod/default/web-7c9d-" + name, Node: node, Owner: "replicaset/default/web-7c9d",
@@ -127,7 +128,7 @@ func nodeFailure() *Run {
 	return run
 }
 
-// TestStoryOfANodeFailure: the whole report at 80 columns, without colour. Read it aloud.
+// TestNodeFailureReportMatchesGolden checks the full report at several widths, with and without color.
 func TestStoryOfANodeFailure(t *testing.T) {
 	for name, style := range map[string]Style{"node-failure.txt": {Width: 80}, "node-failure-wide.txt": {Width: 120},
 		"node-failure-narrow.txt": {Width: 44}, "node-failure-color.txt": {Width: 80, Color: true}} {
@@ -136,7 +137,7 @@ func TestStoryOfANodeFailure(t *testing.T) {
 		golden(t, name, out.Bytes())
 		if !style.Color {
 			for _, line := range bytes.Split(out.Bytes(), []byte("\n")) {
-				if !bytes.Contains(line, []byte("ksim why")) { // commands are for copying
+				if !bytes.Contains(line, []byte("ksim why")) { // commands are never wrapped, so that they can be copied
 					assert.LessOrEqual(t, len([]rune(string(line))), style.Width, "%s: %s", name, line)
 				}
 			}
@@ -144,7 +145,8 @@ func TestStoryOfANodeFailure(t *testing.T) {
 	}
 }
 
-// TestWhyReachesTheFault: from the deletion of a pod back to the power loss, with the waits between.
+// TestWhyReachesTheFault checks the causal chain from a pod's deletion back to the power loss, including the waits in
+// between.
 func TestWhyReachesTheFault(t *testing.T) {
 	run := nodeFailure()
 	event, _ := lastAbout(run, []string{"pod/default/web-7c9d-x2k9p"}, 7*time.Minute)
@@ -166,7 +168,8 @@ func golden(t *testing.T, name string, got []byte) {
 	assert.Equal(t, string(want), string(got), name)
 }
 
-// TestFindSubjectIsLoose: people name objects in full, without the namespace, by name alone, or by a beginning.
+// TestMatchObjectsAcceptsShortNames checks that an object can be named in full, without its namespace, by name alone,
+// or by a prefix.
 func TestFindSubjectIsLoose(t *testing.T) {
 	subjects := []string{"node/worker-1", "pod/default/web-1", "pod/default/web-10", "machine/worker-1"}
 	assert.Equal(t, []string{"pod/default/web-1"}, findSubject("pod/default/web-1", subjects))
@@ -228,7 +231,7 @@ func TestVerbsAgreeWithTheirSubjects(t *testing.T) {
 	assert.Equal(t, "2 pods are gone", Say(2, "{1 pod is|{n} pods are} gone"))
 }
 
-// TestEtcdIsToldInItsOrder: a member that was elected and then lost the others was not a leader who stepped down first.
+// TestEtcdEventsKeepTheirOrder checks that a member that was elected and then stepped down is reported in that order.
 func TestEtcdIsToldInItsOrder(t *testing.T) {
 	event := func(reason, member, text string) *sim.Event {
 		return &sim.Event{Level: sim.Story, Reason: reason, Object: "etcdmember/" + member, Component: "etcd", Message: text}
@@ -243,9 +246,9 @@ func TestEtcdIsToldInItsOrder(t *testing.T) {
 	assert.Equal(t, []string{"cp-2 is no longer leader", "cp-1 is elected leader", "cp-1 stepped down"}, texts)
 }
 
-// All members are stopped, one after the other. That the last of them led for an instant does not matter to anybody.
+// When all etcd members are stopped one after another, the last one's brief leadership is not reported.
 func TestStoppedMembersOfEtcdAreToldOnce(t *testing.T) {
-	events := func(reasons ...string) []*sim.Event { // reason and member in turn
+	events := func(reasons ...string) []*sim.Event { // arguments alternate between reason and member
 		var told []*sim.Event
 		for i := 0; i < len(reasons); i += 2 {
 			told = append(told, &sim.Event{Level: sim.Story, Reason: reasons[i], Object: "etcdmember/" + reasons[i+1]})
@@ -260,7 +263,8 @@ func TestStoppedMembersOfEtcdAreToldOnce(t *testing.T) {
 	assert.Equal(t, []Line{{Repair, "e1 is elected leader"}, {Repair, "e2 and e3 serve clients"}}, started)
 }
 
-// TestAFaultOfAProcessIsToldOfItsMachine: a line without a subject would look as if it belonged to the one above.
+// TestProcessFaultUsesMachineAsSubject checks the subject of a process fault. A line without a subject would seem to
+// belong to the line above.
 func TestAFaultOfAProcessIsToldOfItsMachine(t *testing.T) {
 	assert.Equal(t, "cp-2", ofObject(nil, &sim.Event{Level: sim.Fault, Object: "process/cp-2/kube-scheduler"}))
 	assert.Equal(t, "", ofObject(nil, &sim.Event{Level: sim.Fault, Object: "network/zone-a"}), "it names all")

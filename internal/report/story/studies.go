@@ -19,30 +19,30 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// Figure is something measured in several runs of a scenario. Times and lengths of time are in seconds.
+// Statistic summarizes one measurement across several runs of a scenario. Times and durations are in seconds.
 type Figure struct {
 	Name   string  `json:"name"`
 	Unit   string  `json:"unit"`
-	Runs   int     `json:"runs"` // that have it
-	Held   int     `json:"held"` // of an expectation: in how many runs it held
-	Open   int     `json:"open"` // and in how many it was not decided
+	Runs   int     `json:"runs"` // number of runs that have a value
+	Held   int     `json:"held"` // for an expectation, the number of runs in which it held
+	Open   int     `json:"open"` // for an expectation, the number of runs in which it was undecided
 	Min    float64 `json:"min"`
 	Median float64 `json:"median"`
 	Max    float64 `json:"max"`
 	Mean   float64 `json:"mean"`
 
-	latency bool // it is the time of a request
-	outcome bool // it is one of Outcomes
+	latency bool // the values are request latencies
+	outcome bool // the statistic summarizes one of the Outcomes metrics
 }
 
-// Spread measures runs of one scenario with different seeds: when each expectation was decided, when each step ran,
-// and what each probe met.
+// Spread computes statistics over runs of one scenario with different seeds: when each expectation was decided, when
+// each step ran, and the results of each probe.
 func Spread(runs []*Run) []Figure {
 	if len(runs) == 0 {
 		return nil
 	}
 	var figures []Figure
-	// add measures something in each run; verdict is that of an expectation.
+	// add collects one value from each run, along with a verdict if the value belongs to an expectation.
 	add := func(name, unit string, value func(*Run) (v float64, verdict string, ok bool)) {
 		f := Figure{Name: name, Unit: unit}
 		var values []float64
@@ -63,7 +63,7 @@ func Spread(runs []*Run) []Figure {
 	for _, name := range expected(runs) {
 		add(name, "s", func(run *Run) (float64, string, bool) {
 			got := first(run.Expectations, func(e *runner.ExpectationResult) bool { return e.Name == name })
-			if got == nil { // of a step that did not begin elsewhere
+			if got == nil { // the expectation exists only in runs where a step failed to start
 				return 0, runner.Pass, false
 			}
 			return got.T.Seconds(), got.Verdict, got.Becoming && got.Verdict != runner.Fail
@@ -73,7 +73,7 @@ func Spread(runs []*Run) []Figure {
 		add("step: "+s.Name, "s", func(run *Run) (float64, string, bool) {
 			step := first(run.Steps, func(o *runner.StepResult) bool { return o.Line == s.Line && o.Name == s.Name })
 			switch {
-			case step == nil: // its condition did not hold with this seed
+			case step == nil: // the step's condition never held with this seed
 				return 0, "", false
 			case step.Failed != "":
 				return step.T.Seconds(), runner.Fail, true
@@ -100,13 +100,13 @@ func Spread(runs []*Run) []Figure {
 	return figures
 }
 
-// Held returns how many expectations held.
+// PassedCount returns the number of expectations that held.
 func (r *Run) Held() int {
 	return len(only(r.Expectations, func(e runner.ExpectationResult) bool { return e.Verdict == runner.Pass }))
 }
 
-// expected returns the names of what was expected in any of the runs, but for steps that ran: those are told by
-// themselves.
+// expectationNames returns the names of the expectations in any of the runs. It excludes those generated for steps,
+// which are reported separately.
 func expected(runs []*Run) []string {
 	var names []string
 	for _, run := range runs {
@@ -119,7 +119,7 @@ func expected(runs []*Run) []string {
 	return names
 }
 
-// of fills in a figure from its values.
+// withValues returns f with its statistics computed from values.
 func (f Figure) of(values []float64) Figure {
 	f.Runs = len(values)
 	if f.Runs == 0 {
@@ -135,10 +135,10 @@ func (f Figure) of(values []float64) Figure {
 }
 
 //go:embed texts
-var texts embed.FS // never written to
+var texts embed.FS // read-only
 
-// Asked are the functions by which templates ask runs and their parts. Templates call no methods: a program with
-// templates that do has to keep every method of every library.
+// TemplateFuncs exposes methods of runs and related types to templates as functions. Templates must not call methods
+// directly, because that stops the linker from removing unused methods.
 var Asked = template.FuncMap{
 	"amount": Amount.Text, "differs": (*Compared).Differs, "evidence": (*runner.ExpectationResult).Evidence,
 	"enough": Quorum.Enough, "figure": Figure.Text, "first": (*Comparison).First, "held": (*Run).Held,
@@ -148,7 +148,7 @@ var Asked = template.FuncMap{
 	"lines": (*Diff).Lines,
 }
 
-// fill writes a report from its template. There the tones are functions.
+// render writes a report from the named template. Each tone is available as a template function.
 func (s Style) fill(w io.Writer, name string, data any) {
 	words := template.FuncMap{"clock": Clock, "count": Count, "span": Span, "whole": layout.Whole,
 		"line": printable.Line, "list": list,
@@ -182,7 +182,7 @@ func (s Style) fill(w io.Writer, name string, data any) {
 		"strong": Strong}
 	words["paint"] = func(tone, text string) string { return s.paint(tones[tone], text) }
 	maps.Copy(words, Asked)
-	for name, tone := range tones { // any order: each is a function
+	for name, tone := range tones { // any order: each tone defines its own function
 		words[name] = func(text string) string { return s.paint(tone, text) }
 	}
 	text, err := texts.ReadFile("texts/" + name + ".txt")
@@ -190,14 +190,14 @@ func (s Style) fill(w io.Writer, name string, data any) {
 		err = layout.Page{Writer: w, Width: s.Width}.Fill(string(text), words, data)
 	}
 	if err != nil {
-		panic(err) // a mistake in this program
+		panic(err) // The templates are embedded, so an error is a bug in ksim.
 	}
 }
 
-// SpreadText writes what several runs of a scenario have in common and how far they differ.
+// WriteSpread writes a summary of several runs of a scenario and the variation between them.
 func SpreadText(w io.Writer, runs []*Run, wall time.Duration, style Style) {
 	figures := Spread(runs)
-	if runs[0].Unjudged { // nothing is expected of its steps
+	if runs[0].Unjudged { // without expectations, show the metrics instead
 		figures = append(outcomeSpread(runs), only(figures, Figure.OfTraffic)...)
 	}
 	style.fill(w, "spread", struct {
@@ -207,7 +207,7 @@ func SpreadText(w io.Writer, runs []*Run, wall time.Duration, style Style) {
 	}{runs, figures, wall})
 }
 
-// outcomeSpread returns the spread of each time, length of time and count that all of the runs have.
+// outcomeSpread returns statistics for each time, duration and count that all of the runs have.
 func outcomeSpread(runs []*Run) []Figure {
 	measured := figuresOf(runs)
 	var figures []Figure
@@ -230,10 +230,11 @@ func outcomeSpread(runs []*Run) []Figure {
 	return figures
 }
 
-// OfTraffic reports whether the figure is a measurement, such as what a probe met, and no expectation or step.
+// IsMeasurement reports whether the statistic is a measurement, such as a probe result, rather than an expectation or a
+// step.
 func (f Figure) OfTraffic() bool { return f.outcome || strings.HasPrefix(f.Name, "traffic ") }
 
-// Verdict says whether the expectation held in all runs.
+// Verdict returns Fail if the expectation failed in any run, Open if it was undecided in any, and Pass otherwise.
 func (f Figure) Verdict(runs []*Run) string {
 	switch {
 	case f.Held+f.Open < len(runs):
@@ -244,7 +245,7 @@ func (f Figure) Verdict(runs []*Run) string {
 	return runner.Pass
 }
 
-// Text writes a value of the figure for people.
+// Text formats a value of the statistic for display.
 func (f Figure) Text(value float64) string {
 	switch {
 	case f.Runs == 0:
@@ -257,10 +258,10 @@ func (f Figure) Text(value float64) string {
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0")
 }
 
-// CompareText writes a comparison: how both runs went, what differs first, and both stories side by side.
+// WriteComparison writes the metrics of both runs, their first difference, and both timelines side by side.
 func CompareText(w io.Writer, c *Comparison, style Style) { style.fill(w, "compare", c) }
 
-// Text writes an amount for people.
+// Text formats the amount for display in the given unit.
 func (a Amount) Text(unit string) string {
 	d := time.Duration(a.Value * float64(time.Second))
 	switch {
@@ -284,15 +285,14 @@ func (a Amount) Text(unit string) string {
 	return thousands(int(a.Value))
 }
 
-// junitCase is an expectation or a failed step.
+// junitCase is a JUnit test case for an expectation or a failed step.
 type junitCase struct {
 	Name            string
 	T               time.Duration
 	Failure, Output string
 }
 
-// JUnit writes runs as test reports are written: a suite for each run, a case for each expectation and each failed
-// step. Times are virtual.
+// JUnit writes runs as JUnit XML: a suite per run, and a case per expectation and per failed step. Times are virtual.
 func JUnit(w io.Writer, runs []*Run) error {
 	cases := func(runs ...*Run) (all []junitCase) {
 		for _, run := range runs {

@@ -10,8 +10,8 @@ import (
 	"ksim/sim"
 )
 
-// tellEtcd tells what happened to members of etcd. It is plain that a leader serves clients, and that the others have a
-// leader again. Who led for a moment before it stopped does not matter.
+// describeEtcd describes what happened to etcd members. It omits what a new leader implies (that it serves clients and
+// that quorum is back), and brief leadership of a member that then stopped.
 func tellEtcd(m *memory, s *Scene) []Line {
 	plain := func(e *sim.Event) bool {
 		return slices.ContainsFunc(s.events, func(o *sim.Event) bool {
@@ -29,7 +29,7 @@ func tellEtcd(m *memory, s *Scene) []Line {
 	return tellMessages(m, &Scene{Who: s.Who, events: slices.DeleteFunc(slices.Clone(s.events), plain)})
 }
 
-// tellBalancer tells which API servers get requests from a load balancer.
+// describeBalancer describes which API servers a load balancer sends requests to.
 func tellBalancer(m *memory, s *Scene) []Line {
 	switch last := s.events[len(s.events)-1]; {
 	case last.How == "FailsOpen":
@@ -53,47 +53,49 @@ func tellUpgrade(m *memory, s *Scene) []Line {
 	return []Line{{Plain, strings.TrimSuffix(text, ", then its ")}}
 }
 
-// follows reports whether an event came within a time after one that spoke of an object, on the same machine.
+// followsEvent reports whether e occurred within the given time after an event with that reason and object on the same
+// machine.
 func (m *memory) follows(e *sim.Event, within time.Duration, reason, object string) bool {
 	return slices.ContainsFunc(m.said(reason, object), func(o *sim.Event) bool {
 		return o.Machine == e.Machine && o.T <= e.T && e.T.Sub(o.T) < within
 	})
 }
 
-// renewing reports whether an event only says that a member of etcd ends and starts because kubeadm replaces it.
+// isUpgradeRestart reports whether an etcd member's event is part of a restart caused by a kubeadm upgrade.
 func (m *memory) renewing(e *sim.Event) bool {
-	const takes = time.Minute // chosen: kubeadm goes on after that
+	const takes = time.Minute // A heuristic: kubeadm moves on to the next component within this time.
 	return kind(e.Object) == "etcdmember" && m.follows(e, takes, "Upgrading", "pod/kube-system/etcd-"+short(e.Object))
 }
 
-// failsAgain reports whether a member of etcd cannot run, and nothing has changed since it last tried.
+// isRepeatedFailure reports whether an etcd member failed to start for the same reason as on its previous attempt.
 func (m *memory) failsAgain(e *sim.Event) bool {
-	const pause = 6 * time.Minute // the kubelet waits up to 5 min (MaxContainerBackOff) before it starts it again
+	const pause = 6 * time.Minute // the kubelet waits up to 5 min (MaxContainerBackOff) between restarts
 	return e.Reason == "MemberFailed" && slices.ContainsFunc(m.said(e.Reason, e.Object), func(o *sim.Event) bool {
 		return o.Seq < e.Seq && o.Name == e.Name && e.T.Sub(o.T) < pause
 	})
 }
 
-// healed reports whether an exit can be left out of the story: a part of the control plane ended once or twice, and its
-// supervisor restarted it. chosen: a component that ends three times has a lasting problem.
+// isTransientExit reports whether an exit can be left out of the timeline because a control plane component exited once
+// or twice and its supervisor restarted it. A heuristic: three exits indicate a lasting problem.
 func (m *memory) healed(e *sim.Event) bool {
 	p := m.pods[e.Object]
 	if !slices.Contains([]string{"ContainerDied", "Killing", "ServiceExited"}, e.Reason) ||
 		p != nil && kind(p.Owner) != "node" {
 		return false
 	}
-	lostLock := func(e *sim.Event) bool { // which is told for itself
-		const soon = 10 * time.Second // chosen: the scheduler takes 5 s to end
+	lostLock := func(e *sim.Event) bool { // losing leader election is reported separately
+		const soon = 10 * time.Second // A heuristic: the scheduler takes 5s to exit.
 		return m.follows(e, soon, "LeaderElection", "lease/kube-system/"+strings.TrimSuffix(short(e.Object), "-"+e.Machine))
 	}
 	ended := func(o *sim.Event) bool { return o.Name == e.Name && o.T >= m.run.Start && !lostLock(o) }
 	return lostLock(e) || len(only(m.said(e.Reason, e.Object), ended)) < 3
 }
 
-// idle reports whether nobody did a component's work for long before an instance began to, or another machine did it.
+// isNotableTakeover reports whether a leader election moved leadership to another machine or ended a long period
+// without a leader.
 func (m *memory) idle(e *sim.Event) bool {
-	const long = 30 * time.Second // chosen: a restart takes less
-	var previous Change           // the last one that had a leader
+	const long = 30 * time.Second // A heuristic: a plain restart takes less time.
+	var previous Change           // the latest change that had a leader
 	since := m.run.Start
 	for _, c := range m.of[property{LeaderChange, e.Component}] {
 		if c.T >= e.T {
@@ -107,16 +109,17 @@ func (m *memory) idle(e *sim.Event) bool {
 	return !previous.LedBy(short(e.Related)) || e.T.Sub(since) > long
 }
 
-// topic decides which events belong together and how they are told.
+// topic defines how related events are grouped into scenes and described.
 type topic struct {
 	name    string
-	window  time.Duration // chosen: events of one subject within this of the one before make one scene
+	window  time.Duration // maximum gap between a subject's events within one scene; a heuristic per topic
 	subject func(*memory, *sim.Event) string
 	tell    func(*memory, *Scene) []Line
-	each    string // what its subjects are, if it says the same of each: many are counted
+	each    string // noun for counting subjects when many similar scenes are collapsed; "" disables collapsing
 }
 
-// topicOf returns the topic of an event, by its reason. An event with an unknown reason is told by its own message.
+// topicOf returns the topic for an event's reason. Events with an unknown reason get a topic that uses their own
+// message.
 func topicOf(e *sim.Event) *topic {
 	if e.Component == "kube-vip" {
 		return &address
@@ -159,12 +162,12 @@ var (
 	etcdGroup   = topic{"etcd", 2 * time.Second, always("etcd"), tellEtcd, "member"}
 	plain       = topic{"plain", 2 * time.Second, ofObject, tellMessages, ""}
 
-	// Scenes that have their lines from the start.
+	// Topics for scenes whose lines are set when they are created.
 	traffic = topic{name: "traffic", each: "probe"}
 	given   = topic{name: "given"}
 )
 
-// onNode returns the node that an event is about, or the node of the event's pod.
+// nodeSubject returns the node that an event is about, or the node of the event's pod.
 func onNode(m *memory, e *sim.Event) string {
 	if kind(e.Related) == "node" {
 		return short(e.Related)
@@ -175,7 +178,7 @@ func onNode(m *memory, e *sim.Event) string {
 	return short(e.Object)
 }
 
-// ofWorkload returns the workload of the event's pod under the name that people know: web.
+// workloadSubject returns the user-facing name of the workload that an event is about, such as "web".
 func ofWorkload(m *memory, e *sim.Event) string {
 	if kind(e.Object) == "pod" {
 		if p := m.pods[e.Object]; p != nil {
@@ -197,7 +200,7 @@ func ofMachine(_ *memory, e *sim.Event) string {
 	return cmp.Or(e.Machine, properName(e.Component))
 }
 
-// ofBalancer tells what the proxies of all nodes do as one scene.
+// balancerSubject returns the load balancer's name, so that the proxies on all nodes share one scene.
 func ofBalancer(m *memory, e *sim.Event) string { return cmp.Or(e.Name, ofMachine(m, e)) }
 
 func ofObject(m *memory, e *sim.Event) string {
@@ -205,21 +208,21 @@ func ofObject(m *memory, e *sim.Event) string {
 	switch {
 	case of == "machine" && e.Level == sim.Fault:
 		return short(e.Object)
-	case of == "process" && e.Level == sim.Fault: // process/cp-1/etcd
+	case of == "process" && e.Level == sim.Fault: // the object has the form process/cp-1/etcd
 		return strings.Split(e.Object, "/")[1]
-	case e.Level == sim.Fault: // it names whom it befell
+	case e.Level == sim.Fault: // the fault's message already names its target
 		return ""
 	case e.Component == "systemd":
 		return e.Machine
-	case of == "persistentvolume": // whose name is long and says nothing
+	case of == "persistentvolume": // generated volume names are long and uninformative
 		return "volume"
-	case of == "controller": // one of the many in the controller manager: only the one for nodes has something to say
+	case of == "controller": // of the controller manager's controllers, only the node lifecycle controller emits such events
 		return "nodes"
 	}
 	return cmp.Or(properName(short(e.Object)), e.Machine, properName(e.Component))
 }
 
-// tellMessages tells events by what they say of themselves, or by what their objects have done. Those that say the same
+// describeMessages describes a scene's events using their phrases or their own messages. Events with the same text
 // share a line.
 func tellMessages(m *memory, s *Scene) []Line {
 	const most = 4
@@ -238,7 +241,7 @@ func tellMessages(m *memory, s *Scene) []Line {
 		switch {
 		case p.Past != "":
 			text = Names(g.names) + " " + agree(len(g.names), text)
-			if g.names[0] != short(g.first.Object) { // but a part of the machine that the scene is about
+			if g.names[0] != short(g.first.Object) { // the name is a component of the scene's machine
 				text = "its " + text
 			}
 		case len(g.names) > 0:
@@ -256,10 +259,11 @@ func tellMessages(m *memory, s *Scene) []Line {
 	return lines
 }
 
-// words returns what an event says, and of whom, "" if the scene's subject or the sentence says that.
+// eventText returns the subject and text for an event. name is "" if the scene's subject or the text already identifies
+// it.
 func (s *Scene) words(e *sim.Event) (name, text string) {
 	name, text = short(e.Object), sentence(e)
-	part := strings.TrimSuffix(name, "-"+s.Who) // of a machine: its container has the name, too
+	part := strings.TrimSuffix(name, "-"+s.Who) // strip the machine suffix from the name of a static pod
 	p, _ := phraseOf(e)
 	switch {
 	case p.Past != "":

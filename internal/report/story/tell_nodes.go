@@ -10,7 +10,8 @@ import (
 	"ksim/sim"
 )
 
-// tellNodeLost tells that nodes became NotReady: when, which setting decided it, and what it means for their pods.
+// describeNodeLost describes nodes becoming NotReady: when, which setting determined that, and what it means for their
+// pods.
 func tellNodeLost(m *memory, s *Scene) []Line {
 	its := Say(len(s.all()), "{its|their}")
 	var lines, taints []Line
@@ -48,7 +49,7 @@ func tellNodeLost(m *memory, s *Scene) []Line {
 	return append(lines, taints...)
 }
 
-// silence says why nodes are NotReady: what their kubelets report, or for how long no heartbeat came.
+// notReadyCause says why nodes are NotReady: what their kubelets reported, or how long heartbeats were missing.
 func (m *memory) silence(s *Scene, lost *sim.Event) string {
 	if lost.Setting == "" {
 		return reported(lost)
@@ -68,7 +69,7 @@ func (m *memory) silence(s *Scene, lost *sim.Event) string {
 	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, spans(silent), lost.Setting, Span(lost.Wait))
 }
 
-// threat says when pods of nodes will be evicted for a taint.
+// evictionDeadline says when the given pods will be evicted because of the taint that event e added.
 func (m *memory) threat(e *sim.Event, its string, pods []*PodLife) string {
 	var waits []time.Duration
 	for _, p := range pods {
@@ -89,8 +90,8 @@ func (m *memory) threat(e *sim.Event, its string, pods []*PodLife) string {
 	return fmt.Sprintf(": %s pods are evicted in %s unless the node is Ready by then", its, spans(waits))
 }
 
-// counts returns the time from which a controller counts a wait that ended with an event: that of the event since which
-// it lasted, or of its own start, if that was later.
+// waitStart returns when a controller started timing the wait that ended with e: at the event since, or when the
+// controller became leader if that was later.
 func (m *memory) counts(e, since *sim.Event) sim.Time {
 	if took := m.At(LeaderChange, e.Component, e.T); !took.Leaderless() && took.T > m.run.Start {
 		return max(since.T, took.T)
@@ -98,8 +99,8 @@ func (m *memory) counts(e, since *sim.Event) sim.Time {
 	return since.T
 }
 
-// newLeader explains why a node became NotReady long after its grace period: a new controller manager counts from the
-// time when it took over.
+// takeoverNote explains why a node became NotReady long after its grace period: a new controller manager restarts the
+// timer when it takes over. It returns "" if that was not the case.
 func (m *memory) newLeader(e *sim.Event) string {
 	since, took := m.run.event(e.Since), m.At(LeaderChange, e.Component, e.T)
 	if since == nil || m.counts(e, since) == since.T {
@@ -109,7 +110,7 @@ func (m *memory) newLeader(e *sim.Event) string {
 		Clock(m.since(took.T)))
 }
 
-// tellNodeBack tells that a node is Ready again, and that its old pods do not move back.
+// describeNodeReady reports that a node is Ready again, and that its former pods do not move back.
 func tellNodeBack(m *memory, s *Scene) []Line {
 	at := s.events[0].T
 	if s.find("NodeReady") == nil {
@@ -122,9 +123,9 @@ func tellNodeBack(m *memory, s *Scene) []Line {
 	elsewhere, returned, evicted, kept := false, false, 0, 0
 	for _, p := range m.run.Pods {
 		switch next := m.next[p]; {
-		case p.Node != s.Who, kind(p.Owner) == "daemonset", kind(p.Owner) == "node": // which have no other place
+		case p.Node != s.Who, kind(p.Owner) == "daemonset", kind(p.Owner) == "node": // these pods cannot run on another node
 		case p.Created > at:
-			returned = returned || p.Created.Sub(at) < time.Minute // later ones have other reasons
+			returned = returned || p.Created.Sub(at) < time.Minute // pods created later are unrelated to the node's return
 		case p.Marked <= at && (p.Gone > at || next != nil):
 			evicted++
 			elsewhere = elsewhere || next != nil && next.Node != s.Who && next.Scheduled <= at
@@ -144,7 +145,8 @@ func tellNodeBack(m *memory, s *Scene) []Line {
 	return lines
 }
 
-// orphans returns pods that ran on a node until it came back, though the API had lost them before.
+// orphanedPods returns the pods that kept running on a node until it came back, although they had been deleted from the
+// API.
 func (m *memory) orphans(node string, back sim.Time) []string {
 	lost := m.At(NodeChange, node, back-1).T
 	var names []string
@@ -156,13 +158,13 @@ func (m *memory) orphans(node string, back sim.Time) []string {
 	return names
 }
 
-// tellEviction tells which pods of a node were marked for deletion and why now, which pods stay, and which will not be
-// replaced.
+// describeEviction reports which pods of a node were marked for deletion and why, which pods stay, and which will not
+// be replaced.
 func tellEviction(m *memory, s *Scene) []Line {
 	var marked []string
 	for _, e := range s.events {
 		name, p := short(e.Object), m.pods[e.Object]
-		again := p != nil && e.T.Sub(p.Marked) > evictionSpread // it was marked long ago
+		again := p != nil && e.T.Sub(p.Marked) > evictionSpread // the pod was already marked for deletion much earlier
 		if e.How != cancelled && !again && !slices.Contains(marked, name) {
 			marked = append(marked, name)
 		}
@@ -172,7 +174,7 @@ func tellEviction(m *memory, s *Scene) []Line {
 		return nil
 	}
 	lines := []Line{{Loss, fmt.Sprintf("%s marked for deletion: %s", Count(n, "pod"), list(marked, 6))}}
-	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12 there is no taint that pods could tolerate
+	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12, eviction does not use taints and tolerations
 	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
 		e, text := s.events[i], Say(n, "{it|they} tolerated the taint for ")
 		if byNode {
@@ -208,5 +210,5 @@ func tellEviction(m *memory, s *Scene) []Line {
 }
 
 // evictionSpread is the longest time between the first and the last eviction on a node whose pods all have the same
-// tolerationSeconds. chosen.
+// tolerationSeconds. An estimate; not measured.
 const evictionSpread = 2 * time.Second

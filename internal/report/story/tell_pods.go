@@ -11,11 +11,11 @@ import (
 	"ksim/sim"
 )
 
-// tellReplacement tells which pods a controller created: which pod each one replaces, on which node, and when it was
-// ready. Those of which the same is to be told share a line.
+// describeReplacement reports the pods that a controller created: which pod each replaces, its node, and when it became
+// ready. Pods with the same description share a line.
 func tellReplacement(m *memory, s *Scene) []Line {
 	var made groups[string]
-	replaced, known := map[string][]string{}, map[string]*group[string]{} // thousands in a large cluster
+	replaced, known := map[string][]string{}, map[string]*group[string]{} // use a map because a large cluster has thousands of groups
 	for _, e := range s.events {
 		p := m.pods[e.Related]
 		if p == nil {
@@ -46,11 +46,11 @@ func tellReplacement(m *memory, s *Scene) []Line {
 			return append(lines, Line{Repair, m.summary(made[most:])})
 		}
 		n, others := len(g.names), list(replaced[g.key], 2)
-		if n > 2 { // so many names twice are a riddle
+		if n > 2 { // two long lists of names would be unreadable
 			others = Count(n, "other")
 		}
 		text := list(g.names, 4) + " " + strings.Replace(Say(n, g.key), "OTHERS", others, 1)
-		tone, p := Repair, m.pods[g.first.Related] // the others of its line went the same way
+		tone, p := Repair, m.pods[g.first.Related] // the first pod is representative of its group
 		if min(p.Scheduled, p.Marked, p.Gone).Sub(p.Created) > soon {
 			tone = Loss
 		}
@@ -59,7 +59,7 @@ func tellReplacement(m *memory, s *Scene) []Line {
 	return lines
 }
 
-// tellRollout tells how a Deployment scales its ReplicaSets. The scenes of its pods tell the rest.
+// describeRollout reports how a Deployment scaled its ReplicaSets. Its pods have scenes of their own.
 func tellRollout(m *memory, s *Scene) []Line {
 	var sets groups[string]
 	for _, e := range s.events {
@@ -85,11 +85,11 @@ func tellRemoval(_ *memory, s *Scene) []Line {
 	return []Line{{Plain, Say(len(names), "{1 pod|{n} pods} deleted by {its|their} controller: ") + list(names, 4)}}
 }
 
-// soon is how long a pod may wait for its node and not count as Pending in the story. chosen.
+// pendingThreshold is how long a pod may wait for a node before the timeline calls it Pending. A heuristic.
 const soon = 5 * time.Second
 
-// arrival says where a new pod went, and when it was ready: ", on worker-3; ready at 6:52". When a pod that was Pending
-// gets its node is told then.
+// describeArrival says where a new pod was scheduled and when it became ready, as in ", on worker-3; ready at 6:52". If
+// the pod was Pending, its scheduling is reported later, when it happens.
 func (m *memory) arrival(p *PodLife) string {
 	const be = ", and {is|are} "
 	switch end, why := min(p.Marked, p.Gone), m.unplaced(p); {
@@ -114,12 +114,13 @@ func (m *memory) arrival(p *PodLife) string {
 	return where
 }
 
-// summary tells of new pods that have no line of their own: on which nodes they are, and when the last was ready.
+// summarizeNewPods summarizes the new pods that have no line of their own: their nodes, and when the last one became
+// ready.
 func (m *memory) summary(made groups[string]) string {
 	var nodes []string
 	pods, last := 0, sim.Time(0)
 	for _, g := range made {
-		p := m.pods[g.first.Related] // the others of its line are where it is
+		p := m.pods[g.first.Related] // all pods of a group are on the same node
 		pods += len(g.names)
 		if p.Node != "" && !slices.Contains(nodes, p.Node) {
 			nodes = append(nodes, p.Node)
@@ -135,8 +136,8 @@ func (m *memory) summary(made groups[string]) string {
 	return text
 }
 
-// arriving reports whether an event is part of a new pod's way to its node, of which tellReplacement tells the result.
-// A failure there is told for itself, unless a node takes the pod at the next try.
+// isStartupEvent reports whether an event is part of a new pod's normal startup, which describeReplacement summarizes.
+// Failures are reported separately, unless the next scheduling attempt succeeds.
 func (m *memory) arriving(e *sim.Event) bool {
 	p := m.pods[e.Object]
 	if p == nil || p.bare() || p.Created <= m.run.Start {
@@ -147,18 +148,18 @@ func (m *memory) arriving(e *sim.Event) bool {
 		return p.Scheduled.Sub(p.Created) <= soon
 	case "FailedScheduling":
 		return m.unplaced(p) == e || p.Scheduled != never && p.Scheduled.Sub(e.T) <= soon
-	case "Unhealthy": // probes fail until a container has started, and where it has ended, which is told
+	case "Unhealthy": // Probe failures are expected during startup and after a container exit, which is reported anyway.
 		return m.said("ContainerDied", e.Object) != nil ||
 			p.Ready != never && p.Ready > e.T && p.Ready.Sub(p.Created) < time.Minute
 	}
 	return toneOf(e) != Loss && e.T.Sub(p.Created) < time.Minute
 }
 
-// shortSpell is the longest outage whose beginning and end are told in one scene. chosen: so short that nothing else of
-// interest happens in between.
+// shortOutage is the limit below which an outage's start and end are reported in one scene. A heuristic: nothing else
+// of interest happens in so short a time.
 const shortSpell = 3 * time.Second
 
-// spells makes scenes of the times during which a probe's requests failed: one for the beginning and one for the end.
+// outageScenes returns scenes for the start and end of each interval in which a probe's requests failed.
 func spells(m *memory) []*Scene {
 	var scenes []*Scene
 	for t := range each(m.run.Traffic) {
@@ -170,7 +171,7 @@ func spells(m *memory) []*Scene {
 		}
 		for s := range each(t.Spells) {
 			length, begins := s.To-s.From, s.From
-			if cause := m.run.event(s.Cause(s.From)); cause != nil { // the first request may have been on its way then
+			if cause := m.run.event(s.Cause(s.From)); cause != nil { // the first failed request may have been in flight before the cause
 				begins = max(begins, min(m.since(cause.T), s.To))
 			}
 			why := Reasons(s)
@@ -194,7 +195,7 @@ func spells(m *memory) []*Scene {
 	return scenes
 }
 
-// tally says what share of the requests failed: 33 % of the requests fail until 1:40 (62 of 188).
+// describeFailureRate says how many requests failed, as in "33 % of the requests fail until 1:40 (62 of 188)".
 func tally(s *runner.Spell, fail string) string {
 	switch {
 	case s.Failed == s.Sent && s.Sent == 2:
@@ -206,13 +207,13 @@ func tally(s *runner.Spell, fail string) string {
 		thousands(s.Failed), thousands(s.Sent))
 }
 
-// Share is the part of the requests that failed: 33 %.
+// FailureRate formats the share of requests that failed during an outage, as in "33 %".
 func Share(s *runner.Spell) string { return share(s.Failed, max(s.Sent, 1)) }
 
-// share writes a part of a whole in percent.
+// formatPercent formats part/whole as a percentage.
 func share(part, whole int) string {
 	percent := (200*part + whole) / (2 * whole)
-	if part < whole { // 100 % would say that none succeeded
+	if part < whole { // never round up to 100%, which would imply that no request succeeded
 		percent = min(percent, 99)
 	}
 	if percent == 0 {
@@ -221,7 +222,8 @@ func share(part, whole int) string {
 	return fmt.Sprintf("%d"+layout.NBSP+"%%", percent)
 }
 
-// Reasons says how requests fail, and where, in the order in which that began: connection refused (worker-1..3).
+// FailureReasons lists how and where requests failed, in order of first occurrence, as in "connection refused
+// (worker-1..3)".
 func Reasons(s *runner.Spell) string {
 	var reasons groups[string]
 	for _, f := range s.Failures {
@@ -234,7 +236,7 @@ func Reasons(s *runner.Spell) string {
 	return list(said, 3)
 }
 
-// percentile is one of the figures that say how long the successful requests of a probe took.
+// percentile is a named latency percentile of a probe's successful requests.
 type percentile struct {
 	name string
 	took time.Duration
@@ -244,7 +246,8 @@ func percentiles(t *runner.TrafficResult) []percentile {
 	return []percentile{{"p50", t.P50}, {"p90", t.P90}, {"p99", t.P99}, {"max", t.Max}}
 }
 
-// Took says how long the successful requests of a probe took: p50 4.2 ms, p90 6 ms, p99 31 ms, max 1.2 s.
+// FormatLatencies formats the latencies of a probe's successful requests, as in "p50 4.2 ms, p90 6 ms, p99 31 ms, max
+// 1.2 s".
 func Took(t *runner.TrafficResult) string {
 	if t.Max == 0 {
 		return ""
@@ -256,7 +259,7 @@ func Took(t *runner.TrafficResult) string {
 	return strings.Join(said, ", ")
 }
 
-// Totals sums up the results of a probe.
+// TrafficSummary summarizes the results of a probe.
 func (r *Run) Totals(t *runner.TrafficResult) string {
 	sent := t.OK + t.Failed
 	text := "all " + thousands(sent) + " requests succeeded"

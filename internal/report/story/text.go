@@ -16,7 +16,7 @@ import (
 	"ksim/sim"
 )
 
-// Text writes the story of a run.
+// WriteText writes the full text report of a run.
 func Text(w io.Writer, run *Run, style Style) {
 	scenes := Tell(run)
 	t := NewTelling(w, scenes, style)
@@ -28,14 +28,15 @@ func Text(w io.Writer, run *Run, style Style) {
 	}
 }
 
-// Task writes what the learner of a drill is told before it begins.
+// WriteTask writes the header and task that a learner sees at the start of a drill.
 func Task(w io.Writer, run *Run, task string, style Style) {
 	style.fill(w, "head", run)
 	fmt.Fprintln(w)
 	Markdown(w, style, task)
 }
 
-// Graded writes how a drill went: after is what happened after done, and graded.txt says what it asks about the drill.
+// WriteGrade writes the result of a drill. after covers what happened after "done", and about is the data for the
+// templates done.txt and graded.txt.
 func Graded(w io.Writer, after *Run, about any, style Style) {
 	style.fill(w, "done", about)
 	scenes := Tell(after)
@@ -43,7 +44,7 @@ func Graded(w io.Writer, after *Run, about any, style Style) {
 	style.fill(w, "graded", about)
 }
 
-// worth says how many points an entry has won, or lost if it is of harm.
+// formatPoints formats the points that a grading entry earned, or lost if it is a harm entry.
 func worth(e *drill.Entry, ofHarm bool) string {
 	switch {
 	case e.Fatal:
@@ -56,20 +57,20 @@ func worth(e *drill.Entry, ofHarm bool) string {
 	return ""
 }
 
-// Telling writes the story of a run, at once or in parts, in rows of when, who and what.
+// TimelineWriter writes a run's timeline, at once or incrementally, in three columns: time, subject and description.
 type Telling struct {
 	Style
 	w         io.Writer
-	when, who int // widths
+	when, who int // widths of the time and subject columns
 	last      Scene
-	brief     bool // the last step took one line
+	brief     bool // the previous step fit on one line
 }
 
-// NewTelling begins a story. Its columns are those that all of its scenes need.
+// NewTimelineWriter returns a writer whose columns are wide enough for the given scenes.
 func NewTelling(w io.Writer, scenes []Scene, style Style) *Telling {
-	// An empty line stands around what the outside world does, all at one time.
+	// Steps are set off by blank lines; consecutive one-line steps at the same time are kept together.
 	t := &Telling{Style: style, w: w, when: 4, who: 8, last: Scene{Act: true}}
-	const widest = 18 // chosen: longer names push their own line only
+	const widest = 18 // A heuristic: a longer name does not widen the column and only affects its own line.
 	for _, s := range scenes {
 		t.when = max(t.when, len(Clock(s.T)))
 		if n := utf8.RuneCountInString(s.Who); n <= widest {
@@ -79,7 +80,7 @@ func NewTelling(w io.Writer, scenes []Scene, style Style) *Telling {
 	return t
 }
 
-// Open writes what the run is about, and how the cluster is at the start.
+// WriteHeader writes the run's title and the initial state of the cluster.
 func (t *Telling) Open(run *Run) {
 	t.fill(t.w, "head", run)
 	if run.Duration > 0 {
@@ -101,7 +102,7 @@ func (t *Telling) Write(scenes []Scene) {
 			fmt.Fprintln(t.w)
 		}
 		when, who := Clock(s.T), s.Who
-		if !before.Act && s.Who == before.Who && sameTime { // it goes on with the subject of the one above
+		if !before.Act && s.Who == before.Who && sameTime { // continue under the previous scene's time and subject
 			when, who = "", ""
 		}
 		if s.Act {
@@ -116,7 +117,7 @@ func (t *Telling) Write(scenes []Scene) {
 	}
 }
 
-// Markdown prints a text of the scenario's author, indented.
+// WriteMarkdown writes the scenario author's Markdown as indented plain text.
 func Markdown(w io.Writer, style Style, text string) {
 	if strings.TrimSpace(text) == "" {
 		return
@@ -138,7 +139,7 @@ func Markdown(w io.Writer, style Style, text string) {
 	fmt.Fprintln(w)
 }
 
-// outcome says how long a run was, and how fast.
+// describeSpeed says how much virtual time a run covered and how fast it ran.
 func outcome(run *Run) string {
 	if run.Duration == 0 {
 		return "the scenario could not begin"
@@ -154,7 +155,7 @@ func (r *Run) broken() *runner.ExpectationResult {
 	return first(r.Expectations, func(e *runner.ExpectationResult) bool { return e.Verdict == runner.Fail })
 }
 
-// significant rounds a number down to two significant digits: 8,100 for 8,123.
+// roundDownToTwoDigits rounds n down to two significant digits: 8,123 becomes 8,100.
 func significant(n int) int {
 	unit := 1
 	for n/unit >= 100 {
@@ -163,19 +164,19 @@ func significant(n int) int {
 	return n / unit * unit
 }
 
-// Hint is a question that a reader may have now, and the command that answers it.
+// Hint is a likely follow-up question and the command that answers it.
 type Hint struct{ Question, Command string }
 
-// Write writes the command beside the question, which has a column, or below it where there is no room.
+// Write writes the question, padded to column, with the command next to it, or below it if the line would be too wide.
 func (h Hint) Write(w io.Writer, column, width int) {
 	line := fmt.Sprintf("        %s %s", layout.Pad(h.Question, column), h.Command)
-	if layout.Width(line) > width { // a command is never broken, so that it can be copied
+	if layout.Width(line) > width { // never wrap a command, so that it can be copied
 		line = fmt.Sprintf("        %s\n        %s", h.Question, h.Command)
 	}
 	fmt.Fprintln(w, line)
 }
 
-// Hints names commands that lead on from the run.
+// Hints suggests follow-up commands for a run.
 func Hints(run *Run) []Hint {
 	seed := ""
 	if run.Seed != 1 && !strings.Contains(run.Source, fmt.Sprintf("seed=%d", run.Seed)) {
@@ -191,14 +192,15 @@ func Hints(run *Run) []Hint {
 	return hints
 }
 
-// asked are questions about events, by their reason and variant, the most telling first; "": any.
+// whyQuestions lists {question, event reason, variant} entries, most informative first. An empty reason or variant
+// matches any.
 var asked = [][3]string{{"why was it evicted?", "TaintManagerEviction"}, {"why NotReady?", "NodeNotReady"},
 	{"why is it not evicted?", "EvictionRefused"}, {"why has etcd no leader?", "QuorumLost"},
 	{"why Pending?", "FailedScheduling"}, {"why another leader?", "LeaderElection", "Expired"},
 	{"why did it stop?", "LeaderElection", "NotRenewed"}, {"why did requests fail?", "RequestsFail"},
 	{"why was it created?", "SuccessfulCreate"}, {"why did that happen?"}}
 
-// whys names a command that explains something which has happened.
+// whyHints suggests a "ksim why" command for a notable event of the run.
 func whys(run *Run, seed string) []Hint {
 	for _, ask := range asked {
 		e := first(run.Trace, func(e *sim.Event) bool {
@@ -220,10 +222,11 @@ func whys(run *Run, seed string) []Hint {
 	return nil
 }
 
-// wordAt is the word for the run up to an event of an object, if more happened to the object after that.
+// scenarioArgAt returns the scenario argument for asking about event e. It appends the event's time if more happened to
+// the object afterward.
 func (run *Run) wordAt(e *sim.Event, object string) string {
-	const same = 3 * time.Second      // chosen: what follows so soon is part of it
-	later := func(o sim.Event) bool { // that an evicted pod is finally removed has the eviction among its causes
+	const same = 3 * time.Second      // A heuristic: events this close together belong to the same incident.
+	later := func(o sim.Event) bool { // PodGone is ignored because its causal chain includes the eviction.
 		return o.Object == object && o.T.Sub(e.T) > same && o.Reason != "PodGone"
 	}
 	if run.Paused || !slices.ContainsFunc(run.Trace, later) {
@@ -234,7 +237,7 @@ func (run *Run) wordAt(e *sim.Event, object string) string {
 	return printable.Quoted(word[:settings] + "@" + Clock(e.T.Sub(run.Start)+time.Second) + word[settings:])
 }
 
-// WriteEvents writes every event of the trace, one a line: time, machine and component, reason, object, message.
+// WriteEvents writes every trace event on its own line: time, machine and component, reason, object and message.
 func WriteEvents(w io.Writer, run *Run, style Style) {
 	for e := range each(run.Trace) {
 		t := e.T.Sub(run.Start)
@@ -254,27 +257,27 @@ func WriteEvents(w io.Writer, run *Run, style Style) {
 	}
 }
 
-// Tone says how a line sounds; colour shows it, the words must do without.
+// Tone is the category of a line, which determines its color. The text must be clear without the color.
 type Tone uint8
 
-// The tones.
+// The available tones.
 const (
 	Plain   Tone = iota
-	Loss         // something stopped being there
-	Repair       // something is there again
-	Explain      // why, which setting, what did not happen
-	Act          // the outside world did it
+	Loss         // something failed or was lost
+	Repair       // something recovered
+	Explain      // an explanation: a cause, a setting, or what did not happen
+	Act          // a scenario step or user command
 	Strong       // titles and verdicts
 )
 
-// Style is what the reader's screen can show.
+// Style describes the output terminal and the level of detail.
 type Style struct {
-	Width int // columns; at least 40 is assumed
+	Width int // width in columns; at least 40 is assumed
 	Color bool
-	Full  bool // what commands printed is not shortened
+	Full  bool // do not shorten command output
 }
 
-// paint wraps text in the colour of a tone. Text is laid out before it is painted.
+// colorize wraps text in the ANSI color of a tone. Lay out text before coloring it.
 func (s Style) paint(tone Tone, text string) string {
 	codes := [...]string{Plain: "", Loss: "31", Repair: "32", Explain: "2", Act: "1;33", Strong: "1"}
 	if !s.Color || codes[tone] == "" || text == "" {
@@ -283,11 +286,11 @@ func (s Style) paint(tone Tone, text string) string {
 	return "\x1b[" + codes[tone] + "m" + text + "\x1b[0m"
 }
 
-// row prints one line of the story; when and who may be empty. A text too long wraps under the third column, which goes
-// below the other two where it would be narrow or the name is long.
+// writeRow writes one timeline row; when and who may be empty. Long text wraps within the third column, which moves to
+// its own line if it would be too narrow or the subject is long.
 func (t *Telling) row(tone Tone, when, who, text string) {
 	beside := tone
-	if tone == Explain { // what it explains is not dim
+	if tone == Explain { // dim only the explanation, not its subject
 		beside = Plain
 	}
 	first := fmt.Sprintf("  %*s  %s  ", t.when, when, t.paint(beside, layout.Pad(who, t.who)))
@@ -308,10 +311,10 @@ func (t *Telling) row(tone Tone, when, who, text string) {
 	}
 }
 
-// act prints what the outside world did: its headline at the edge, with the command beside it where both fit, and what
-// the command printed below.
+// writeAction writes a step or user command: its headline, the command next to it if both fit, and the command's output
+// below.
 func (t *Telling) act(s *Scene) {
-	const widest = 100 // chosen: the eye still finds the command that belongs to a headline
+	const widest = 100 // A heuristic: on wider lines it is hard to match a command to its headline.
 	prefix := fmt.Sprintf("▶ %*s  ", t.when, Clock(s.T))
 	room := max(t.Width-layout.Width(prefix), 24)
 	typed := layout.Terminal(s.Step.Command, s.Step.Screen, room, t.Full)

@@ -11,19 +11,19 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Topology is what follows from where the machines of a cluster stand.
+// Topology describes the placement of a cluster's machines and the resulting fault tolerance.
 type Topology struct {
 	Name      string          `json:"name"`
 	Title     string          `json:"title"`
 	Machines  []PlacedMachine `json:"machines"`
 	Etcd      Quorum          `json:"etcd"`
-	Address   []string        `json:"address"`           // the machines at which clients reach the API
-	Through   string          `json:"through,omitempty"` // how, if these machines have no load balancer
-	OneSubnet bool            `json:"needsOneSubnet"`    // the shared address moves between zones
+	Address   []string        `json:"address"`           // the machines through which clients reach the API
+	Through   string          `json:"through,omitempty"` // how clients reach the API if no load balancer runs on those machines
+	OneSubnet bool            `json:"needsOneSubnet"`    // the virtual IP moves between zones, so they must share a subnet
 	Single    []SinglePoint   `json:"singlePointsOfFailure"`
 }
 
-// PlacedMachine is a machine and what runs on it.
+// PlacedMachine is a machine with its zone and the programs that it runs.
 type PlacedMachine struct {
 	Name string   `json:"name"`
 	Zone string   `json:"zone"`
@@ -32,23 +32,23 @@ type PlacedMachine struct {
 
 func (m *PlacedMachine) runs(program string) bool { return slices.Contains(m.Runs, program) }
 
-// Quorum is what etcd needs.
+// Quorum describes the size and fault tolerance of an etcd cluster.
 type Quorum struct {
 	Members  int `json:"members"`
 	Majority int `json:"majority"`
 	MayFail  int `json:"mayFail"`
 }
 
-// Enough is the smallest number of members of which as many may fail.
+// MinEquivalentSize returns the smallest number of members that tolerates as many failures.
 func (q Quorum) Enough() int { return 2*q.MayFail + 1 }
 
-// SinglePoint is a machine or a zone without which the API does not work.
+// SinglePoint is a single point of failure: a machine or zone without which the API is unavailable.
 type SinglePoint struct {
-	Failed  string   `json:"failed"` // cp-1, zone/a
+	Failed  string   `json:"failed"` // the machine or zone, such as cp-1 or zone/a
 	Because []string `json:"because"`
 }
 
-// TopologyOf examines a cluster.
+// TopologyOf analyzes a cluster spec for its quorum and single points of failure.
 func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
 	t := &Topology{Name: name, Title: title, Single: []SinglePoint{}, Through: through(cluster),
 		OneSubnet: cluster.Stretched()}
@@ -78,7 +78,8 @@ func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
 	return t
 }
 
-// through says how clients reach the API servers where the load balancer has no address on a machine.
+// describeAPIAccess says how clients reach the API servers if the load balancer has no address on a machine, and
+// returns "" otherwise.
 func through(c *spec.Cluster) string {
 	switch kind, lb := c.Balancer(), c.LoadBalancer; {
 	case kind == spec.PerNode:
@@ -101,7 +102,7 @@ func (t *Topology) zones() (all []string) {
 	return slices.Compact(all)
 }
 
-// lose notes why the API does not work without some machines, if it does not.
+// checkLoss records a single point of failure if the API is unavailable without the machines that lost selects.
 func (t *Topology) lose(failed string, lost func(*PlacedMachine) bool) {
 	left := only(t.Machines, func(m PlacedMachine) bool { return !lost(&m) })
 	running := func(program string) int {
@@ -131,7 +132,7 @@ func (t *Topology) lose(failed string, lost func(*PlacedMachine) bool) {
 	}
 }
 
-// SinglePoints names the machines and zones without which the API does not work.
+// SinglePoints returns the names of the machines and zones that are single points of failure.
 func (t *Topology) SinglePoints() []string {
 	var names []string
 	for _, s := range t.Single {
@@ -140,11 +141,11 @@ func (t *Topology) SinglePoints() []string {
 	return names
 }
 
-// Example names a machine or a zone whose failure is worth a look, as a word for a shell.
+// ExampleTarget returns, as a shell word, a machine or zone whose failure is worth simulating.
 func (t *Topology) Example() string {
 	switch {
 	case len(t.Single) > 0:
-	case t.Machines[0].runs("kube-vip"): // any node may have the address, and users notice only the loss of that one
+	case t.Machines[0].runs("kube-vip"): // any node may hold the virtual IP, and users notice only the loss of that node
 		return "'$(ssh lb hostname)'"
 	default:
 		return t.Machines[0].Name
@@ -152,12 +153,12 @@ func (t *Topology) Example() string {
 	return t.Single[len(t.Single)-1].Failed
 }
 
-// TopologyText draws a topology for a person: a box for each zone, and what follows.
+// WriteTopology draws a topology as one box per zone, followed by its fault tolerance.
 func TopologyText(w io.Writer, t *Topology, style Style) { style.fill(w, "topology", t) }
 
-// draw draws a box for each zone, as many beside each other as fit.
+// draw renders a box for each zone, with as many side by side as fit.
 func (t *Topology) draw(style Style) string {
-	var boxes [][]string // a title, and what is inside
+	var boxes [][]string // each box is a title followed by its content lines
 	width := 0
 	for _, zone := range t.zones() {
 		title := "zone " + zone
@@ -186,9 +187,10 @@ func (t *Topology) draw(style Style) string {
 	return strings.Join(lines, "\n")
 }
 
-// inside returns the machines of a zone and what runs there, load balancers first. Many workers are counted.
+// zoneRows returns a row for each machine of a zone and its programs, load balancers first. Many workers are shown as a
+// count.
 func (t *Topology) inside(zone string, style Style) [][]string {
-	const most = 6 // chosen: a few workers say more than their number
+	const most = 6 // A heuristic: up to this many workers are listed by name.
 	const api = "kube-apiserver, kube-controller-manager, kube-scheduler"
 	brief := strings.NewReplacer("etcd, "+api, "API, etcd", api, "API", ", keepalived", "",
 		"kubelet", "pods")

@@ -8,7 +8,8 @@ import (
 	"ksim/internal/scenario"
 )
 
-// A zone may take all API servers with it although clients still reach a load balancer, and etcd its majority.
+// A zone that hosts all API servers is a single point of failure, even if a load balancer and the etcd quorum survive
+// its loss.
 func TestAZoneWithAllAPIServersStopsTheAPI(t *testing.T) {
 	found, err := scenario.ParseTopology(scenario.Source{Name: "t.yaml", Data: []byte(`cluster:
   controlPlanes: [{name: cp-1, zone: a}, {name: cp-2, zone: a}]

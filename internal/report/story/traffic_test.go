@@ -13,7 +13,7 @@ import (
 	"ksim/sim"
 )
 
-// withTraffic is a run whose probes met all sorts of trouble.
+// runWithTraffic returns a run whose probes saw several kinds of failure.
 func withTraffic() *Run {
 	run := nodeFailure()
 	s := time.Second
@@ -42,7 +42,7 @@ func withTraffic() *Run {
 	return run
 }
 
-// Looking back, only the requests count that had been sent by then.
+// When a run is viewed at an earlier time, only requests sent by then are counted.
 func TestASpellIsCutAtATime(t *testing.T) {
 	run := &Run{Traffic: []runner.TrafficResult{{Name: "web", Spells: []runner.Spell{{From: 10 * time.Second,
 		To: 14 * time.Second, Sent: 20,
@@ -53,15 +53,14 @@ func TestASpellIsCutAtATime(t *testing.T) {
 	assert.True(t, spell.Open)
 }
 
-// Each time when requests failed is told where it begins and where it ends, with the share that failed and how; a short
-// one in one place.
+// Each outage is reported at its start and end, with the failure rate and reasons. A short outage gets a single entry.
 func TestOutagesAreToldAsUsersMeetThem(t *testing.T) {
 	var out bytes.Buffer
 	Text(&out, withTraffic(), Style{Width: 100})
 	golden(t, "traffic.txt", out.Bytes())
 }
 
-// A request that was already on its way when the fault came is told after the fault.
+// A request that was already in flight when a fault was injected is reported after the fault.
 func TestFailuresAreToldAfterTheirCause(t *testing.T) {
 	run := &Run{Trace: []sim.Event{{Seq: 1, T: sim.Time(12 * time.Second), Reason: "PowerOff"}},
 		Traffic: []runner.TrafficResult{

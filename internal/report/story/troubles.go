@@ -15,23 +15,23 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Trouble is something that is wrong at the end of a run. It is either a fault of one or more machines, or an effect
-// that users or administrators notice. Its texts are only for display; decisions use Rank, Fault and Causes.
+// Problem is something that is wrong at the end of a run: either a fault on one or more machines, or an effect that
+// users or administrators notice. Its texts are only for display; logic uses Rank, Fault and Causes.
 type Trouble struct {
 	Rank   Rank
-	Fault  hardware.Fault // of kind NoFault for an effect
+	Fault  hardware.Fault // has kind NoFault if the problem is an effect
 	Hosts  []string       // the machines that have the fault
 	Causes []*Trouble     // the faults that are known to lead to the effect
-	Until  time.Duration  // when it ends by itself; Never if it does not; 0 if no end is to be shown
+	Until  time.Duration  // when the problem ends by itself; Never if it does not; 0 to show no end time
 	Object string         // the object to pass to ksim why
 
-	What    string // "nothing can be changed"
-	Brief   string // What without details; empty if What has none
-	Why     string // "etcd has 1 of 3 members, and needs 2"; empty if unknown
+	What    string // description, such as "nothing can be changed"
+	Brief   string // short form of What; empty if What has no details to omit
+	Why     string // reason, such as "etcd has 1 of 3 members, and needs 2"; empty if unknown
 	Trigger string // the command or event that led to the effect; shown instead of Why
 }
 
-// Text says what is wrong, and until when.
+// Text describes the problem and, if known, when it ends.
 func (t *Trouble) Text() string {
 	if t.Until > 0 && t.Until != Never {
 		return cmp.Or(t.Brief, t.What) + " until " + Clock(t.Until.Round(100*time.Millisecond))
@@ -39,7 +39,7 @@ func (t *Trouble) Text() string {
 	return t.What
 }
 
-// Explained is Text followed by the reason, if one is known.
+// TextWithReason returns Text followed by the reason, if one is known.
 func (t *Trouble) Explained() string {
 	switch {
 	case t.Trigger != "":
@@ -50,27 +50,27 @@ func (t *Trouble) Explained() string {
 	return t.Text()
 }
 
-// Several lists the names of machines, or counts the machines if the list would be too long.
+// NamesOrCount lists machine names, or returns their count if the list would be too long.
 func Several(machines []string) string {
-	const most = 30 // characters: half a line of a small terminal
+	const most = 30 // in characters; about half a line of a small terminal
 	if names := Names(machines); len(names) <= most || len(machines) == 1 {
 		return names
 	}
 	return Count(len(machines), "machine")
 }
 
-// diagnosis finds out what is wrong at the end of a run.
+// diagnosis holds the state used to determine what is wrong at the end of a run.
 type diagnosis struct {
 	*memory
 	now        sim.Time
-	future     *States // of the same run, simulated beyond now
+	future     *States // states of the same run, simulated beyond now
 	findCauses bool    // whether effects are traced back to faults and commands
 	faults     []*Trouble
 	effects    []*Trouble
 }
 
-// Troubles returns what is wrong at the end of a run, with the worst effect first. future is the same run, simulated
-// further; it shows when each trouble ends. If findCauses is set, the trace is followed from effects to their causes.
+// Diagnose returns what is wrong at the end of a run, with the worst effect first. future is the same run simulated
+// further, and is used to find when each problem ends. If findCauses is set, effects are traced back to their causes.
 func Troubles(run, future *Run, findCauses bool) (effects, faults []*Trouble) {
 	if run.After == nil {
 		return nil, nil
@@ -106,7 +106,8 @@ func (d *diagnosis) state(kind ChangeKind, name string) State { return d.At(kind
 
 func (d *diagnosis) on(machine string) bool { return d.powered(machine, never) }
 
-// when returns the first time after now at which a condition holds, or Never if the known future has none.
+// firstTimeWhen returns the first time after now at which a condition holds, or Never if it does not hold in the
+// simulated future.
 func (d *diagnosis) when(holds func(at sim.Time) bool) time.Duration {
 	for _, c := range d.future.run.Changes {
 		if c.T > d.now && holds(c.T) {
@@ -184,7 +185,7 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		if _, down := s.Down(at); down {
 			t.What = "all requests of " + probe.Name + " fail"
 		}
-		// A heuristic: if only some requests fail, a shorter time without failures may be chance.
+		// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
 		const confirmation = 10 * time.Second
 		if !later.Open && later.To+confirmation <= d.future.run.Duration {
 			t.Until = later.To
@@ -225,7 +226,7 @@ func (d *diagnosis) checkApplications() {
 			waiting = append(waiting, p)
 		}
 	}
-	if slices.ContainsFunc(slices.Concat(lost, waiting), (*PodLife).bare) { // nothing replaces them
+	if slices.ContainsFunc(slices.Concat(lost, waiting), (*PodLife).bare) { // bare pods are never replaced
 		until = Never
 	}
 	add := func(what, why, about string, causes ...*Trouble) {
@@ -278,7 +279,7 @@ func (d *diagnosis) describeWaits(pods []*PodLife) string {
 	return strings.Join(all, "; ")
 }
 
-// describeWait says what a pod that does not work is waiting for, or "" if that is unknown.
+// describeWait says what a non-working pod is waiting for, or returns "" if that is unknown.
 func (d *diagnosis) describeWait(p *PodLife) string {
 	_, what := d.waits(p, d.now)
 	switch {
@@ -296,7 +297,7 @@ func (d *diagnosis) describeWait(p *PodLife) string {
 func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
 	for _, w := range d.run.After.Workloads {
 		pods := only(d.podsOf(&w), func(p *PodLife) bool { return p.There() && !p.Left() })
-		if len(pods) > 0 && kind(pods[0].Owner) == "daemonset" { // its status does not count nodes that are lost
+		if len(pods) > 0 && kind(pods[0].Owner) == "daemonset" { // a DaemonSet's status does not count lost nodes
 			w.Wanted = max(w.Wanted, len(pods))
 		}
 		for _, p := range d.future.shortages(&w) {
@@ -389,7 +390,7 @@ func (d *diagnosis) checkDrains() {
 	}
 }
 
-// faulty reports whether something is wrong with a machine.
+// hasFault reports whether a machine has any fault.
 func (d *diagnosis) faulty(machine string) bool { return len(d.currentFaults(machine)) > 0 }
 
 // currentFaults returns the faults of a machine. A power loss hides all other faults.
@@ -409,7 +410,7 @@ func sharedForm(fault hardware.Fault) hardware.Fault {
 	return fault
 }
 
-// checkMachines reports the faults of machines, with one Trouble for all machines that have the same fault.
+// checkMachines reports machine faults, with one Problem for all machines that have the same fault.
 func (d *diagnosis) checkMachines() {
 	for _, m := range d.run.Before.Machines {
 		if m.Name == spec.Admin {
@@ -433,7 +434,7 @@ func (d *diagnosis) checkMachines() {
 	}
 }
 
-// addFault adds a machine to the Trouble for a fault, which it creates if necessary.
+// addFault adds a machine to the Problem for a fault, creating the Problem if necessary.
 func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
 	i := slices.IndexFunc(d.faults, func(t *Trouble) bool { return t.Fault.Equal(fault) })
 	if i < 0 {
@@ -445,12 +446,12 @@ func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
 	}
 }
 
-// faultEndsAt returns the value of Trouble.Until for a fault.
+// faultEndsAt returns the value of Problem.Until for a fault.
 func (d *diagnosis) faultEndsAt(t *Trouble) time.Duration {
 	switch t.Fault.Kind {
 	case hardware.FaultEtcdFailing:
 		return Never
-	case hardware.FaultShuttingDown: // It ends with the machine off, which is no recovery.
+	case hardware.FaultShuttingDown: // A shutdown ends with the machine off, which is not a recovery.
 		return 0
 	}
 	end := d.when(func(at sim.Time) bool {
@@ -487,7 +488,7 @@ func (d *diagnosis) startupError(member string) string {
 	return FirstLine(e.Message)
 }
 
-// lastLogged returns the last matching event shortly before a time, or nil. It also searches the events that the story
+// lastLogged returns the last matching event shortly before a time, or nil. It also searches events that the timeline
 // omits.
 func (d *diagnosis) lastLogged(until sim.Time, fits func(*sim.Event) bool) *sim.Event {
 	// A heuristic: this many events span a few minutes, in which a crashing container is restarted.
@@ -522,7 +523,7 @@ func (m *memory) nodeLost(p *PodLife, now sim.Time) bool {
 	return p.Node != "" && m.At(NodeChange, p.Node, now).State != NodeReady
 }
 
-// waits says what a pod is waiting for at a time, and since when. what is "" if nothing is known.
+// podWait returns what a pod is waiting for at a given time, and since when. what is "" if that is unknown.
 func (m *memory) waits(p *PodLife, now sim.Time) (since sim.Time, what string) {
 	node := m.At(NodeChange, p.Node, now)
 	switch {
@@ -538,7 +539,7 @@ func (m *memory) waits(p *PodLife, now sim.Time) (since sim.Time, what string) {
 		return p.Created, "waits for a node"
 	case p.Scheduled > now:
 		return p.Created, "waits: no node fits"
-	case !m.nodeLost(p, now) || m.alive(p, now): // a kubelet without containerd is NotReady, and its pods still run
+	case !m.nodeLost(p, now) || m.alive(p, now): // a kubelet without containerd is NotReady, but its pods keep running
 		return 0, ""
 	case p.Unreachable == forever:
 		return node.T, "waits for " + p.Node
@@ -546,8 +547,8 @@ func (m *memory) waits(p *PodLife, now sim.Time) (since sim.Time, what string) {
 	return node.T, m.held(p, now)
 }
 
-// Voters returns how many etcd members vote, without learners, and how many of them work, or would if a majority did.
-// The role of a member that is down is unknown: it counts as a voter.
+// Voters returns the number of voting etcd members (all), and how many of them work or would work given a quorum (up).
+// A member that is down has an unknown role and counts as a voter.
 func (s *States) Voters(etcd *truth.Etcd) (up, all int) {
 	for _, m := range etcd.Members {
 		if m.Role == "learner" {
@@ -568,5 +569,5 @@ func (s *States) Voters(etcd *truth.Etcd) (up, all int) {
 // Majority returns the size of a quorum.
 func Majority(members int) int { return members/2 + 1 }
 
-// Never is the time of something that does not happen in a run.
+// Never is the time reported for an event that does not occur in a run.
 const Never = time.Duration(1<<63 - 1)

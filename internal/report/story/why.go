@@ -15,23 +15,24 @@ import (
 	"ksim/sim/api"
 )
 
-// Link is one event of a chain of causes. Times are since the start.
+// CauseLink is one event in a causal chain. T is the time since the scenario started.
 type Link struct {
 	Event sim.Event
 	T     time.Duration
-	// After is how long after this event the one above it came: 0 for the first.
+	// After is the delay between this event and its effect, the previous link. It is 0 for the first link.
 	After time.Duration
-	// Aside says that the event is not on the chain of causes: a wait of the one above began with it.
+	// Aside is set if the event is not a cause, but only started a timer that the previous link waited for.
 	Aside bool
-	// Waited is the wait that began here and ended with the event above, with the name of the setting; "" for none.
+	// Waited is the wait that began with this event and ended with the previous link, and Setting names the setting that
+	// controls it. Setting is "" if there was no wait.
 	Waited  time.Duration
 	Setting string
 
-	seq sim.EventID // on the chain; Event may be one that tells the same with more words
+	seq sim.EventID // ID of the event on the chain; Event may be a more descriptive equivalent
 }
 
-// Why walks from an event to its cause, and on to the act of the outside world (or the start) that all of it goes back
-// to. Steps between that a reader would not miss are left out unless all is set.
+// CausalChain follows the causes of an event back to the command, fault or scenario start that it originates from.
+// Unimportant intermediate events are omitted unless all is set.
 func Why(run *Run, id sim.EventID, all bool) []Link {
 	chain := causes(run, id)
 	var links []Link
@@ -45,21 +46,21 @@ func Why(run *Run, id sim.EventID, all bool) []Link {
 			slices.ContainsFunc(chain[:i], func(later *sim.Event) bool { return later.Since == e.Seq }) {
 			links = append(links, Link{Event: *told, T: told.T.Sub(run.Start), seq: e.Seq})
 		}
-		if !all && isTyped(e) { // what it was typed for is said beside it
+		if !all && isTyped(e) { // The chain ends at the user's command.
 			break
 		}
 	}
-	links = slices.CompactFunc(links, func(a, b Link) bool { // a fault has an event for each of its machines
+	links = slices.CompactFunc(links, func(a, b Link) bool { // a fault emits one event per affected machine
 		return a.Event.Seq == b.Event.Seq || !all && isFault(&a.Event) && isFault(&b.Event) && a.T == b.T
 	})
 	if n := len(links); n > 1 && !all && isTyped(&links[n-1].Event) && isFault(&links[n-2].Event) {
-		links = links[:n-1] // the fault above names its command
+		links = links[:n-1] // the fault's link already names its command
 	}
 	return withWaits(run, links)
 }
 
-// trouble returns the last event, before one that says that all is well again, by which the same object had been lost.
-// nil: the event says no such thing, or nothing was lost.
+// precedingFailure returns the latest failure event that the recovery event end resolved for the same object. It
+// returns nil if end is not a recovery or there was no failure.
 func trouble(run *Run, end *sim.Event) *sim.Event {
 	lost := map[string]string{"NodeReady": "NodeNotReady", "TaintRemoved": "NodeNotReady", "ServerUp": "ServerDown",
 		"RequestsSucceed": "RequestsFail", "QuorumRegained": "QuorumLost", "WebhookAnswers": "WebhookFails"}[end.Reason]
@@ -71,15 +72,16 @@ func trouble(run *Run, end *sim.Event) *sim.Event {
 	return nil
 }
 
-// teller returns the event that tells best what a quiet write was: one of the story, about the same object, by the same
-// component at the same time, that the write caused or that has the write's cause.
+// descriptiveEventFor returns the timeline event that best describes a low-level write: one about the same object, from
+// the same component at about the same time, that was caused by the write or shares its cause. It falls back to the
+// write itself.
 func teller(trace []sim.Event, write *sim.Event) *sim.Event {
 	if write.Level >= sim.Story {
 		return write
 	}
 	const near = sim.Time(200 * time.Millisecond)
 	best := write
-	from := max(int(write.Seq)-200, 0) // chosen: what is said of a write is said close to it
+	from := max(int(write.Seq)-200, 0) // A heuristic: the event that describes a write is close to it in the trace.
 	for i := from; i < min(int(write.Seq)+200, len(trace)); i++ {
 		e := &trace[i]
 		apart := max(e.T-write.T, write.T-e.T)
@@ -94,46 +96,45 @@ func teller(trace []sim.Event, write *sim.Event) *sim.Event {
 	return best
 }
 
-// causes returns the event and its causes, the outside world last.
+// causesOf returns an event followed by its causes, ending with the root cause.
 func causes(run *Run, id sim.EventID) []*sim.Event {
 	var chain []*sim.Event
 	for e := run.event(id); e != nil; e = run.event(e.Cause) {
 		chain = append(chain, e)
 		if e.Cause >= e.Seq {
-			break // a cause comes before its effect
+			break // A cause must precede its effect; this guards against cycles.
 		}
 	}
 	return chain
 }
 
-// Origin returns the act of the outside world that an event of the trace goes back to: a fault, or else the command
-// that somebody typed. false: there is none.
+// RootCause returns the fault, or else the user command, that a trace event originates from. ok is false if there is
+// none.
 func Origin(trace *sim.Trace, id sim.EventID) (act sim.Event, ok bool) {
 	for id > 0 && !isFault(&act) {
 		e := trace.Event(id)
-		if isFault(&e) || isTyped(&e) && (!ok || strings.HasSuffix(e.Name, " "+act.Name)) { // a command that ran this one
+		if isFault(&e) || isTyped(&e) && (!ok || strings.HasSuffix(e.Name, " "+act.Name)) { // prefer an outer command, such as ssh, that ran the one found so far
 			act, ok = e, true
 		}
-		id = min(e.Cause, id-1) // a cause comes before its effect
+		id = min(e.Cause, id-1) // A cause must precede its effect; this guards against cycles.
 	}
 	return act, ok
 }
 
-// isTyped reports whether an event is a command that somebody typed, or the request of a real client.
+// isUserCommand reports whether an event is a command, a scenario step, or a request from a real client.
 func isTyped(e *sim.Event) bool {
 	return e.Reason == "Command" || e.Reason == "Step" || e.Reason == "ClientRequest"
 }
 
-// isFault reports whether an event is what a command did to machines, processes or the network.
+// isFault reports whether an event is a fault injected into machines, processes or the network.
 func isFault(e *sim.Event) bool { return e.Level == sim.Fault && !isTyped(e) }
 
-// isTurn reports whether the chain comes here to another object or after a wait: a quiet write by the same component
-// about the same thing, at once, is none.
+// startsDelay reports whether chain[i] has a message and its effect followed more than 500ms later.
 func isTurn(chain []*sim.Event, i int) bool {
 	return chain[i-1].T.Sub(chain[i].T) > 500*time.Millisecond && chain[i].Message != ""
 }
 
-// withWaits puts in the events with which waits began, and says of each link how long it was until the one above.
+// withWaits inserts the events that started timers, and sets each link's delay to its effect.
 func withWaits(run *Run, links []Link) []Link {
 	var out []Link
 	for i, link := range links {
@@ -155,7 +156,7 @@ func withWaits(run *Run, links []Link) []Link {
 	return out
 }
 
-// WhyText prints a chain of causes, the last event first.
+// WriteCausalChain writes a causal chain, latest event first.
 func WhyText(w io.Writer, run *Run, links []Link, style Style) {
 	var rows [][]string
 	for i, l := range links {
@@ -168,7 +169,8 @@ func WhyText(w io.Writer, run *Run, links []Link, style Style) {
 	layout.Page{Writer: w, Width: style.Width}.Table(rows)
 }
 
-// text says what happened, and the command that did it, which is never broken, so that it can be copied.
+// text describes the link's event and the command that caused it. The command is never wrapped, so that it can be
+// copied.
 func (l *Link) text(run *Run, style Style) string {
 	command := CommandOf(run, &l.Event)
 	if command != "" {
@@ -189,7 +191,7 @@ func (l *Link) text(run *Run, style Style) string {
 	return strings.TrimSpace(style.paint(tone, text) + " " + layout.Whole("  ") + command)
 }
 
-// explain says an event for a reader of a chain: what, by whom, where.
+// describeCause describes an event in a causal chain: what happened, in which component and on which machine.
 func explain(e *sim.Event) string {
 	text := sentence(e)
 	if kind(e.Object) == "etcdmember" && !strings.HasPrefix(text, "etcd") {
@@ -201,8 +203,8 @@ func explain(e *sim.Event) string {
 	return text + ", by " + strings.TrimSuffix(e.Component+" on "+e.Machine, " on ")
 }
 
-// CommandOf returns the command by which the outside world brought an act about, "" for other events. A command that
-// another one has run, as ssh and sudo do, is named with that.
+// CommandOf returns the command that injected a fault event, or "" for other events. For a command run through a
+// wrapper such as ssh or sudo, it returns the whole wrapper command.
 func CommandOf(run *Run, act *sim.Event) string {
 	if act.Level != sim.Fault {
 		return ""
@@ -219,24 +221,26 @@ func CommandOf(run *Run, act *sim.Event) string {
 	return FirstLine(command)
 }
 
-// subjects lists the objects that a run speaks of, sorted, without those that nobody asks about.
+// queryableObjects returns the sorted names of the objects that appear in a run, except internal ones such as steps and
+// commands.
 func subjects(run *Run) []string {
 	names := map[string]bool{}
 	for e := range each(run.Trace) {
 		names[e.Object] = true
 	}
 	if run.Before != nil {
-		for _, m := range run.Before.Machines { // nothing may have happened to one
+		for _, m := range run.Before.Machines { // include machines that have no events
 			names["machine/"+m.Name] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool { // any order: sorted
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool { // any order: the keys are sorted
 		return slices.Contains([]string{"", "event", "step", "command", "client", "scenario"}, kind(name))
 	})
 }
 
-// findSubject finds the objects that a person means: pod/default/web-1, pod/web-1 (any namespace), web-1, or a
-// beginning of one of these. Kinds may be named as kubectl knows them: po/web-1, deployments.apps/web. Exact names win.
+// matchObjects returns the objects that match a user-supplied name: pod/default/web-1, pod/web-1 (any namespace),
+// web-1, or a prefix of one of these. Kinds may use kubectl's names, as in po/web-1 or deployments.apps/web. Exact
+// matches take precedence.
 func findSubject(name string, subjects []string) []string {
 	if typed, rest, ok := strings.Cut(name, "/"); ok {
 		if r := api.ResourceFor(typed); r != nil {
@@ -258,14 +262,14 @@ func findSubject(name string, subjects []string) []string {
 	return begins
 }
 
-// lastAbout returns the event that a reader asks about who names some objects, and which of them it is about: the last
-// that the story tells, else the last at all, up to a time. worker-1 is a machine, a Node and a lease, and what has
-// happened to it last is the loss of its power, or that its Node became NotReady. nil: there is none.
+// lastEventAbout returns the latest event about any of the objects up to a time, and the object that it is about. It
+// prefers timeline events to routine ones. For example, worker-1 names a machine, a Node and a Lease, and the result is
+// its power loss or its Node becoming NotReady. last is nil if there is no such event.
 func lastAbout(run *Run, objects []string, at time.Duration) (last *sim.Event, object string) {
 	for e := range each(run.Trace) {
 		about := e.Object
 		if e.Reason == "EvictionRefused" && !slices.Contains(objects, about) {
-			about = e.Related // the budget
+			about = e.Related // the PodDisruptionBudget
 		}
 		if e.Reason == "FailedCreate" && !slices.Contains(objects, about) {
 			about = workloadOf(about)
@@ -279,7 +283,7 @@ func lastAbout(run *Run, objects []string, at time.Duration) (last *sim.Event, o
 
 func weight(e *sim.Event) int {
 	switch {
-	case kind(e.Object) == "server": // what a load balancer thinks of a machine
+	case kind(e.Object) == "server": // a load balancer's health status for a machine
 		return 0
 	case e.Level >= sim.Story, e.Setting != "",
 		slices.Contains([]string{"Deleted", "MarkedForDeletion", "Rebooted"}, e.Reason):
@@ -290,8 +294,8 @@ func weight(e *sim.Event) int {
 	return 0
 }
 
-// waitsFor says what an object waits for at a time since the start. While something waits nothing happens to it, so no
-// event tells. "": it waits for nothing that is known.
+// describeObjectWait says what an object is waiting for at a time since the start, or returns "" if nothing is known.
+// Waiting emits no events, so it is derived from the recorded state.
 func waitsFor(run *Run, object string, at time.Duration) string {
 	m, now := remember(run), run.Start.Add(min(at, run.Duration))
 	for _, p := range run.Pods {
@@ -309,7 +313,8 @@ func waitsFor(run *Run, object string, at time.Duration) string {
 	return ""
 }
 
-// held says why a pod of a lost node is not even to be evicted, "" if it is, or if nothing is known.
+// evictionBlocker returns why eviction is suspended for a pod on a lost node, or "" if it is not or the reason is
+// unknown.
 func (m *memory) held(p *PodLife, now sim.Time) string {
 	why := ""
 	for e := range each(m.run.Trace) {
@@ -330,15 +335,15 @@ func (m *memory) held(p *PodLife, now sim.Time) string {
 	return why
 }
 
-// Explanation is the answer of ksim why about an object.
+// Explanation is the result of "ksim why" for one object.
 type Explanation struct {
 	Object string
-	Waits  string // what it waits for
+	Waits  string // what the object is waiting for, if anything
 	Links  []Link
-	Before []Link // how it was lost, if links tell why all is well again
+	Before []Link // the causes of the earlier failure, if Links explains a recovery
 }
 
-// Write prints the chain of causes, and before it what the object waits for.
+// Write writes what the object is waiting for, followed by the causal chain.
 func (a *Explanation) Write(w io.Writer, run *Run, style Style) {
 	if a.Waits != "" {
 		fmt.Fprintf(w, "%s\n\n", strings.Join(layout.Prose(a.Object+" "+a.Waits, style.Width), "\n"))
@@ -350,7 +355,8 @@ func (a *Explanation) Write(w io.Writer, run *Run, style Style) {
 	}
 }
 
-// Explain finds the object in question, and the chain of causes that led to the last event about it up to a time.
+// Explain resolves an object name and returns the causal chain of the last event about that object up to the given
+// time.
 func (r *Run) Explain(name string, at time.Duration, verbose bool) (*Explanation, error) {
 	all := subjects(r)
 	found := findSubject(name, all)

@@ -22,8 +22,8 @@ import (
 
 var choice = regexp.MustCompile(`\{([^{|}]*)\|([^{|}]*)\}`)
 
-// Say fits a text to the number of things that it is about: of {it is|they are} it takes the first for one thing, else
-// the second, and {n} is the number. Then it fills in the arguments, as fmt.Sprintf does.
+// Inflect adapts a text to the count n: {it is|they are} becomes the first form if n is 1 and the second otherwise, and
+// {n} becomes the count. It then formats the arguments like fmt.Sprintf.
 func Say(n int, format string, args ...any) string {
 	which := "$2"
 	if n == 1 {
@@ -36,7 +36,7 @@ func Say(n int, format string, args ...any) string {
 	return fmt.Sprintf(text, args...)
 }
 
-// agree is Say for what one thing does: its verb comes first, and is inflected, too.
+// conjugate is like Inflect for a predicate that starts with a singular verb, which it also pluralizes if necessary.
 func agree(n int, predicate string) string {
 	text := Say(n, predicate)
 	if n != 1 && !strings.HasPrefix(predicate, "{") {
@@ -45,23 +45,24 @@ func agree(n int, predicate string) string {
 	return text
 }
 
-// plural turns what one does into what several do: loses power, lose power; is switched on, are switched on.
+// pluralizeVerb converts a singular predicate to plural: "loses power" becomes "lose power", and "is switched on"
+// becomes "are switched on".
 func plural(predicate string) string {
-	verb := predicate[:strings.IndexAny(predicate+" ", " :")] // waits: no node fits
+	verb := predicate[:strings.IndexAny(predicate+" ", " :")] // the verb may end at a colon, as in "waits: no node fits"
 	irregular := map[string]string{"is": "are", "has": "have", "does": "do"}
 	return cmp.Or(irregular[verb], strings.TrimSuffix(verb, "s")) + predicate[len(verb):]
 }
 
-// list is layout.Some: a, b and 3 more.
+// joinLimited is shorthand for layout.JoinLimited, which formats lists such as "a, b and 3 more".
 var list = layout.Some
 
-// Count writes a number with its noun: 1 pod, 3 pods.
+// CountNoun formats a count with its noun, as in "1 pod" or "3 pods".
 func Count(n int, noun string) string { return Say(n, "{n} "+noun+"{|s}") }
 
-// thousands writes a number with commas: 8,000.
+// formatThousands formats a number with thousands separators, as in 8,000.
 func thousands(n int) string { return humanize.Comma(int64(n)) }
 
-// byNumber compares names by their trailing numbers: worker-2 comes before worker-10.
+// compareNumbered compares names by their trailing numbers, so that worker-2 sorts before worker-10.
 func byNumber(a, b string) int {
 	stemA, nA, okA := numbered(a)
 	stemB, nB, okB := numbered(b)
@@ -71,14 +72,14 @@ func byNumber(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// numbered splits worker-3 into worker- and 3.
+// splitNumber splits a name such as "worker-3" into "worker-" and 3.
 func numbered(name string) (stem string, n int, ok bool) {
 	stem = strings.TrimRight(name, "0123456789")
 	n, err := strconv.Atoi(name[len(stem):])
 	return stem, n, err == nil
 }
 
-// Names joins names in their order, and shortens consecutive ones: worker-1..4 and worker-6.
+// JoinNames sorts and joins names, abbreviating consecutive ones, as in "worker-1..4 and worker-6".
 func Names(names []string) string {
 	names = slices.SortedFunc(slices.Values(names), byNumber)
 	var parts []string
@@ -98,21 +99,21 @@ func Names(names []string) string {
 	return list(parts, 8)
 }
 
-// groups are names by what is said of them, in the order in which that was first said.
+// nameGroups groups names by a key, usually their description. Groups are kept in insertion order.
 type groups[K comparable] []*group[K]
 
 type group[K comparable] struct {
 	key   K
 	names []string
-	times int        // how often it was said
-	first *sim.Event // that said it; nil if no event did
+	times int        // how many times the key was added
+	first *sim.Event // the first event added to the group; nil if there was none
 	last  *sim.Event
 }
 
-// add says something of a name; "" says it of none.
+// add adds a name to the group for key. An empty name only increments the count.
 func (g *groups[K]) add(key K, name string) *group[K] { return g.say(key, name, nil) }
 
-// say adds a name to the group, and the event that says so, if there is one.
+// addEvent adds a name to the group, together with its event, which may be nil.
 func (g *group[K]) say(name string, e *sim.Event) *group[K] {
 	if g.times++; name != "" && !slices.Contains(g.names, name) {
 		g.names = append(g.names, name)
@@ -121,7 +122,7 @@ func (g *group[K]) say(name string, e *sim.Event) *group[K] {
 	return g
 }
 
-// say is add for what an event says.
+// addEvent is like add, but also records the event.
 func (g *groups[K]) say(key K, name string, e *sim.Event) *group[K] {
 	i := slices.IndexFunc(*g, func(o *group[K]) bool { return o.key == key })
 	if i < 0 {
@@ -131,7 +132,7 @@ func (g *groups[K]) say(key K, name string, e *sim.Event) *group[K] {
 	return (*g)[i].say(name, e)
 }
 
-// each yields pointers to the elements of a slice.
+// pointersTo yields pointers to the elements of a slice.
 func each[T any](all []T) iter.Seq[*T] {
 	return func(yield func(*T) bool) {
 		for i := range all {
@@ -142,7 +143,7 @@ func each[T any](all []T) iter.Seq[*T] {
 	}
 }
 
-// only returns the elements that fit.
+// filter returns the elements for which fits returns true.
 func only[T any](all []T, fits func(T) bool) (some []T) {
 	for _, e := range all {
 		if fits(e) {
@@ -152,7 +153,7 @@ func only[T any](all []T, fits func(T) bool) (some []T) {
 	return some
 }
 
-// first returns the first element that fits, nil if none does.
+// findFirst returns a pointer to the first element for which fits returns true, or nil.
 func first[T any](all []T, fits func(*T) bool) *T {
 	for e := range each(all) {
 		if fits(e) {
@@ -162,7 +163,7 @@ func first[T any](all []T, fits func(*T) bool) *T {
 	return nil
 }
 
-// Clock writes a time of the story: 6:50, or 1:06:50 past the hour.
+// FormatClock formats a time since the start as 6:50, or as 1:06:50 from one hour on.
 func Clock(t time.Duration) string {
 	if t < 0 {
 		return "-" + Clock(-t)
@@ -174,27 +175,27 @@ func Clock(t time.Duration) string {
 	return fmt.Sprintf("%d:%02d", s/60, s%60)
 }
 
-// clockTenths is Clock to a tenth of a second: 6:50.1.
+// formatClockTenths is like FormatClock with tenths of a second, as in 6:50.1.
 func clockTenths(t time.Duration) string {
 	long := Milliseconds(t)
 	return long[:len(long)-2]
 }
 
-// Milliseconds is Clock to a thousandth of a second: 6:50.104.
+// FormatClockMillis is like FormatClock with milliseconds, as in 6:50.104.
 func Milliseconds(t time.Duration) string {
 	return fmt.Sprintf("%s.%03d", Clock(t), t.Abs()/time.Millisecond%1000)
 }
 
-// units makes of 5m50s what people say; the last unit is left out if there is none of it.
+// unitReplacer rewrites a Go duration such as 5m50s as "5 min 50 s", dropping trailing units that are zero.
 var units = strings.NewReplacer("h0m0s", " h", "h", " h ", "m0s", " min", "m", " min ", "s", " s")
 
-// Span writes a length of time as people say it: 3 ms, 0.3 s, 50 s, 5 min 50 s, 2 h 5 min. No line is broken in it.
+// FormatDuration formats a duration as 3 ms, 0.3 s, 50 s, 5 min 50 s or 2 h 5 min, using non-breaking spaces.
 func Span(d time.Duration) string {
 	text, tenths := "", d.Round(100*time.Millisecond)
 	switch {
 	case d < 10*time.Millisecond:
 		text = fmt.Sprintf("%d ms", d.Round(time.Millisecond).Milliseconds())
-	case tenths < 2*time.Minute || tenths == 300*time.Second: // settings are known as "300 s"
+	case tenths < 2*time.Minute || tenths == 300*time.Second: // five minutes is shown as "300 s", the familiar form of that setting
 		text = fmt.Sprintf("%g s", tenths.Seconds())
 	case d < time.Hour:
 		text = units.Replace(d.Round(time.Second).String())
@@ -204,7 +205,7 @@ func Span(d time.Duration) string {
 	return layout.Whole(text)
 }
 
-// spans writes the range of some lengths of time: 50.8 s to 52.6 s.
+// formatDurationRange formats the range of some durations, as in "50.8 s to 52.6 s".
 func spans(all []time.Duration) string {
 	least, most := slices.Min(all), slices.Max(all)
 	if most-least < time.Second {
@@ -216,7 +217,7 @@ func spans(all []time.Duration) string {
 //go:embed phrases.yaml
 var phrases []byte
 
-// phrase is how events of one reason are put into words; phrases.yaml explains the fields.
+// phrase holds the wording for events with one reason. phrases.yaml documents the fields.
 type phrase struct{ Tone, Rank, Said, Past, Next string }
 
 var phrasebook = sync.OnceValue(func() map[string]phrase {
@@ -227,8 +228,8 @@ var phrasebook = sync.OnceValue(func() map[string]phrase {
 	return book
 })
 
-// phraseOf returns the words for an event: what its variant does not have comes from its reason. known is false for a
-// reason that nobody foresaw.
+// phraseOf returns the wording for an event. Fields that its variant does not set are taken from its reason. known is
+// false if phrases.yaml does not list the reason.
 func phraseOf(e *sim.Event) (p phrase, known bool) {
 	p, known = phrasebook()[e.Reason]
 	if v, special := phrasebook()[e.Reason+"/"+variant(e)]; special {
@@ -243,7 +244,7 @@ func variant(e *sim.Event) string {
 		return "OfPod"
 	case e.How == "Expired" && e.Name == short(e.Related):
 		return "Own"
-	case e.Reason == "EvictionRefused" && e.Count > e.Of: // the budget has not counted again since
+	case e.Reason == "EvictionRefused" && e.Count > e.Of: // the PodDisruptionBudget's status has not been recomputed yet
 		return "NotCounted"
 	case e.How == "" && e.Setting != "":
 		return "Waited"
@@ -253,7 +254,7 @@ func variant(e *sim.Event) string {
 	return cmp.Or(e.How, e.Name)
 }
 
-// details are what the words for an event may name, beside $past.
+// phraseVariables defines the placeholders that phrases may use, in addition to $past.
 var details = map[string]func(*sim.Event) string{
 	"object":    func(e *sim.Event) string { return short(e.Object) },
 	"related":   func(e *sim.Event) string { return short(e.Related) },
@@ -271,7 +272,7 @@ var details = map[string]func(*sim.Event) string{
 	"component": component,
 }
 
-// fill puts an event's details into the words for it.
+// expandPhrase replaces the placeholders in a phrase with the details of an event.
 func fill(words string, e *sim.Event) string {
 	if strings.Contains(words, "$past") {
 		p, _ := phraseOf(e)
@@ -280,14 +281,14 @@ func fill(words string, e *sim.Event) string {
 	return strings.ReplaceAll(os.Expand(words, func(name string) string { return details[name](e) }), "  ", " ")
 }
 
-// sentence says what has happened; what the event waited for is told by waitOf.
+// eventSentence describes an event in one sentence. describeWaitSuffix describes the wait that preceded it.
 func sentence(e *sim.Event) string {
 	p, _ := phraseOf(e)
 	return cmp.Or(strings.TrimSuffix(strings.TrimSpace(cmp.Or(fill(p.Said, e), e.Message)), "."),
 		strings.TrimSpace(e.Reason+" "+short(e.Object)))
 }
 
-// toneOf says whether an event is a loss or a repair.
+// toneOf returns the tone in which an event is displayed.
 func toneOf(e *sim.Event) Tone {
 	if e.Level == sim.Fault {
 		return Act
@@ -295,7 +296,7 @@ func toneOf(e *sim.Event) Tone {
 	return map[string]Tone{"loss": Loss, "repair": Repair}[phrasebook()[e.Reason].Tone]
 }
 
-// reported returns the kubelet's own reason why its node is Ready or not.
+// kubeletReason returns the kubelet's own reason for its node's Ready status.
 func reported(e *sim.Event) string {
 	if e.Component != "kubelet" || e.Message == "" {
 		return "its kubelet reports it"
@@ -303,7 +304,7 @@ func reported(e *sim.Event) string {
 	return e.Message
 }
 
-// settingValue returns the time that an event names together with its setting: 10 s for "fail_timeout 10s".
+// settingValue returns the formatted value included in an event's setting, such as "10 s" for "fail_timeout 10s".
 func settingValue(e *sim.Event) string {
 	_, value, _ := strings.Cut(e.Setting, " ")
 	if d, err := time.ParseDuration(value); err == nil {
@@ -312,19 +313,20 @@ func settingValue(e *sim.Event) string {
 	return value
 }
 
-// taintKey shortens the name of a taint by the common prefix: unreachable:NoExecute.
+// taintKey strips the common prefix from a taint, leaving for example unreachable:NoExecute.
 func taintKey(name string) string { return strings.TrimPrefix(name, "node.kubernetes.io/") }
 
-// component returns the component whose leader-election lock an event is about.
+// electionComponent returns the display name of the component that a leader election event is about.
 func component(e *sim.Event) string { return properName(cmp.Or(e.Component, short(e.Object))) }
 
 var properNames = map[string]string{"kube-controller-manager": "controller manager", "kube-scheduler": "scheduler",
 	"kube-apiserver": "API server", "plndr-cp-lock": "kube-vip"}
 
-// properName returns a component's name in prose: controller manager.
+// displayName returns a component's name as used in prose, such as "controller manager".
 func properName(component string) string { return cmp.Or(properNames[component], component) }
 
-// waitOf explains the wait that an event ends: " (fall 3)", " (renewDeadline: 10 s)". No message names either.
+// describeWaitSuffix names the setting and wait that preceded an event, as in " (fall 3)" or " (renewDeadline: 10 s)".
+// Event messages include neither.
 func waitOf(e *sim.Event) string {
 	p, _ := phraseOf(e)
 	switch {
@@ -336,12 +338,12 @@ func waitOf(e *sim.Event) string {
 	return " (" + setting(e.Setting, Span(e.Wait)) + ")"
 }
 
-// isRate reports whether a setting is a rate or a back-off: a wait because of it is not the setting itself.
+// isRate reports whether a setting is a rate or a backoff, so that the resulting wait differs from the setting's value.
 func isRate(setting string) bool {
 	return strings.HasSuffix(setting, "-rate") || strings.HasSuffix(setting, "BackoffSeconds")
 }
 
-// setting says what made a wait so long.
+// formatSettingWait formats a wait together with the setting that determined it.
 func setting(name, wait string) string {
 	if isRate(name) {
 		return "after " + wait + ", by " + name
@@ -349,7 +351,7 @@ func setting(name, wait string) string {
 	return name + ": " + wait
 }
 
-// terms explains words that somebody with one afternoon of Kubernetes does not know yet.
+// glossary defines terms that a Kubernetes beginner may not know.
 var terms = [][2]string{
 	{"taint", "a mark on a node that drives pods away"},
 	{"lock", "only the instance that holds it is active, and has to keep renewing it"},
@@ -358,7 +360,7 @@ var terms = [][2]string{
 	{"StatefulSet", "it gives each pod a fixed name, and never runs two with the same name"},
 }
 
-// explained adds an explanation where one of the terms first appears in the story of a beginner's scenario.
+// addGlossaryNotes adds a definition after the first use of each glossary term, if the scenario is for beginners.
 func explained(run *Run, scenes []Scene) []Scene {
 	if run.Level != "beginner" {
 		return scenes

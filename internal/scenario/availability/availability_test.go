@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// quorum loses everything while fewer than a majority of n members work, and a fixed time at each failure.
+// quorumLosses fails all requests while fewer than a majority of n members are up, and adds a fixed transient downtime
+// per failure.
 type quorum struct {
 	n              int
 	failover, back float64
@@ -31,7 +32,8 @@ func (q quorum) Change(down Set, part int) (failover, back float64) {
 	return q.failover, q.back
 }
 
-// alike returns n parts that are down for a share of the time, an hour each time.
+// identicalComponents returns n components that are each down for the given fraction of time, with a repair time of one
+// hour.
 func alike(n int, share float64) []Part {
 	var all []Part
 	for i := range n {
@@ -40,11 +42,12 @@ func alike(n int, share float64) []Part {
 	return all
 }
 
-// With machines that are down for 1 % of the time, a majority is missing as the binomial distribution says. The outages
-// begin as often, and take as long, as for independent repairs: C(n,q) A^q p^(n-q) q λ, and 1/((n-q+1) μ).
+// With machines that are down 1% of the time, the probability of quorum loss must follow the binomial distribution.
+// Outage frequency and length must match the formulas for independent repairs: C(n,q) A^q p^(n-q) q λ, and 1/((n-q+1)
+// μ).
 func TestQuorumAgreesWithTheClosedForms(t *testing.T) {
 	missing := map[int]float64{1: 1.00e-2, 2: 1.99e-2, 3: 2.98e-4, 4: 5.92e-4, 5: 9.85e-6, 7: 3.42e-7}
-	for n, want := range missing { // any order: each is checked alone
+	for n, want := range missing { // any order: each test case is independent
 		parts := alike(n, 0.01)
 		y := Of(parts, n, quorum{n: n})
 		assert.InEpsilon(t, want, y.Settled/minutesInAYear, 0.005, "%d members", n)
@@ -63,7 +66,7 @@ func choose(n, k int) float64 {
 	return c
 }
 
-// withCause also loses everything while the last part is down, which stands for a common cause.
+// commonCauseLosses extends quorumLosses with one more component, a common cause whose failure fails all requests.
 type withCause struct{ quorum }
 
 func (w withCause) Settled(down Set) float64 {
@@ -73,8 +76,8 @@ func (w withCause) Settled(down Set) float64 {
 	return w.quorum.Settled(down)
 }
 
-// One more member makes an odd number of them worse, as the majority grows, and an even number better. Two more are
-// always better. A common cause adds the same to all.
+// Adding one member makes an odd-sized cluster less available, because the quorum grows, and an even-sized one more
+// available. Adding two always helps. A common cause adds the same downtime to every size.
 func TestMoreMembersLoseTheMajorityLessOften(t *testing.T) {
 	settled := func(n int) float64 { return Of(alike(n, 0.01), n, quorum{n: n}).Settled }
 	common := Part{"all", 1, time.Hour}
@@ -86,8 +89,8 @@ func TestMoreMembersLoseTheMajorityLessOften(t *testing.T) {
 	}
 }
 
-// With ten times as many failures, single ones cost ten times as much, and pairs a hundred times. If each repair
-// takes no time, only the lost seconds are left.
+// With ten times the failure rate, single failures cause ten times the downtime and double failures a hundred times.
+// With instant repairs, only the transient downtime remains.
 func TestMinutesFollowTheRates(t *testing.T) {
 	often := func(n int, share float64, q quorum) Year { return Of(alike(n, share), n, q) }
 	assert.InEpsilon(t, 10*often(1, 1e-6, quorum{n: 1}).Settled, often(1, 1e-5, quorum{n: 1}).Settled, 1e-3)
@@ -97,7 +100,7 @@ func TestMinutesFollowTheRates(t *testing.T) {
 	assert.InDelta(t, 3*2*30.0/60, at.Failover, 1e-9)
 }
 
-// What is left out by looking at two failures at most is within the bound that is told.
+// The downtime omitted by considering at most two simultaneous failures must be within the reported upper bound.
 func TestTheBoundHoldsWhatIsLeftOut(t *testing.T) {
 	parts, q := alike(5, 0.01), quorum{n: 5, failover: 30}
 	whole, two := Of(parts, 5, q), Of(parts, 2, q)
@@ -107,7 +110,7 @@ func TestTheBoundHoldsWhatIsLeftOut(t *testing.T) {
 	assert.InDelta(t, 0, whole.NotCovered, 1e-6)
 }
 
-// A year that is played a thousand times by dice has as many lost minutes as the sum over all states.
+// A Monte Carlo simulation of many years must give the same mean downtime as the exact sum over all states.
 func TestAMonteCarloAgrees(t *testing.T) {
 	for _, n := range []int{3, 5} {
 		parts, q := alike(n, 0.01), quorum{n: n, failover: 15, back: 10}
@@ -122,10 +125,10 @@ func TestAMonteCarloAgrees(t *testing.T) {
 	}
 }
 
-// play lets parts fail and return for a year, and returns the minutes that are lost.
+// simulateYear lets components fail and recover at random for one year, and returns the minutes of downtime.
 func play(parts []Part, losses Losses, dice *rand.Rand) float64 {
 	var down Set
-	next := make([]float64, len(parts)) // hours
+	next := make([]float64, len(parts)) // time of each component's next state change, in hours
 	works := func(t Part) float64 { return dice.ExpFloat64() * 8760 / t.PerYear }
 	for i, t := range parts {
 		next[i] = works(t)
@@ -157,7 +160,7 @@ func play(parts []Part, losses Losses, dice *rand.Rand) float64 {
 	}
 }
 
-// Student's quantiles are those of the published tables.
+// The computed quantiles of Student's t distribution must match the published tables.
 func TestStudentAgreesWithTheTables(t *testing.T) {
 	for _, known := range []struct{ exceeds, freedom, want float64 }{{0.05, 1, 12.706}, {0.05, 2, 4.303},
 		{0.05, 5, 2.571}, {0.001, 3, 12.924}, {0.01, 30, 2.750}, {0.05, 1000, 1.962}, {0.0001, 20, 4.837}} {

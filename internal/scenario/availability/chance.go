@@ -2,15 +2,15 @@ package availability
 
 import "math"
 
-// Estimate is a mean of samples, and how far chance may have moved it.
+// Estimate is a sample mean together with its statistical uncertainty.
 type Estimate struct {
 	Mean     float64
-	Variance float64 // of the mean
-	Freedom  float64 // degrees of freedom of the variance; 0: it is 0
+	Variance float64 // variance of the mean (the squared standard error)
+	Freedom  float64 // degrees of freedom of Variance; 0 means that the variance is exactly zero
 }
 
-// EstimateOf returns the mean of samples that are independent of each other. One sample does not show how much they
-// vary: then assumed is their standard deviation.
+// EstimateOf estimates the mean of independent samples. A single sample gives no variance, so assumed is used as its
+// standard deviation.
 func EstimateOf(samples []float64, assumed float64) Estimate {
 	n, sum, squares := float64(len(samples)), 0.0, 0.0
 	for _, x := range samples {
@@ -26,7 +26,7 @@ func EstimateOf(samples []float64, assumed float64) Estimate {
 	return Estimate{mean, squares / (n - 1) / n, n - 1}
 }
 
-// Plus returns the sum of independent estimates. Its degrees of freedom are those of Welch and Satterthwaite.
+// Plus returns the sum of two independent estimates, with degrees of freedom from the Welch-Satterthwaite equation.
 func (e Estimate) Plus(other Estimate) Estimate {
 	return Estimate{e.Mean + other.Mean, e.Variance + other.Variance, joined(e.Variance, e.Freedom, other.Variance,
 		other.Freedom)}
@@ -42,7 +42,8 @@ func joined(a, freeA, b, freeB float64) float64 {
 	return (a + b) * (a + b) / (a*a/freeA + b*b/freeB)
 }
 
-// Interval returns what holds the true mean, apart from this share of the cases. No time is less than 0.
+// Interval returns the confidence interval of the mean at significance level alpha (0.05 for 95% confidence). The lower
+// bound is clamped to 0.
 func (e Estimate) Interval(misses float64) (low, high float64) {
 	if e.Variance == 0 {
 		return e.Mean, e.Mean
@@ -51,33 +52,35 @@ func (e Estimate) Interval(misses float64) (low, high float64) {
 	return max(e.Mean-far, 0), e.Mean + far
 }
 
-// Least is the fewest minutes a year that a ratio distinguishes from none. chosen: a third of a second.
+// MinMinutes is the smallest annual downtime, in minutes, that ratios distinguish from zero. A heuristic: about a third
+// of a second.
 const Least = 0.005
 
-// Ratio returns the ratio of two means.
+// Ratio returns the mean of e divided by the mean of other. Each mean is treated as at least MinMinutes.
 func (e Estimate) Ratio(other Estimate) float64 { return max(e.Mean, Least) / max(other.Mean, Least) }
 
-// Over returns what holds the true ratio of two means, apart from this share of the cases.
+// RatioInterval returns the confidence interval of e's mean divided by other's mean, at significance level alpha.
 func (e Estimate) Over(other Estimate, misses float64) (low, high float64) {
 	a, b := max(e.Mean, Least), max(other.Mean, Least)
-	ratio, varA, varB := a/b, e.Variance/a/a, other.Variance/b/b // of the logarithms
+	ratio, varA, varB := a/b, e.Variance/a/a, other.Variance/b/b // varA and varB approximate the variances of the logarithms of the means
 	if varA+varB == 0 {
 		return ratio, ratio
 	}
 	far := math.Exp(Student(misses, joined(varA, e.Freedom, varB, other.Freedom)) * math.Sqrt(varA+varB))
-	far = min(far, 100) // chosen: so wide a range says that nothing is known; two samples can make it infinite
+	far = min(far, 100) // A heuristic cap: a factor of 100 already means "unknown", and two samples can yield infinity.
 	return ratio / far, ratio * far
 }
 
-// Student returns the quantile of Student's t distribution that a share of the samples exceeds, up or down. With the
-// tangent of an angle in place of t, the density is a power of the cosine: it is added up from the far end.
+// StudentTQuantile returns the two-sided critical value of Student's t distribution at significance level alpha.
+// Substituting the tangent of an angle for t turns the density into a power of the cosine, which is integrated
+// numerically from the tail inward.
 func Student(exceeds, freedom float64) float64 {
 	const steps = 2000
 	freedom = min(freedom, 1000)
 	step := math.Pi / 2 / steps
 	up, _ := math.Lgamma(freedom / 2)
 	down, _ := math.Lgamma((freedom + 1) / 2)
-	left := exceeds * math.Sqrt(math.Pi) / 2 * math.Exp(up-down) // of the integral from 0 to a right angle
+	left := exceeds * math.Sqrt(math.Pi) / 2 * math.Exp(up-down) // the tail area, as a share of the integral from 0 to pi/2
 	density := func(i int) float64 { return math.Pow(math.Sin(float64(i)*step), freedom-1) }
 	before := density(0)
 	for i := range steps {

@@ -11,9 +11,10 @@ import (
 )
 
 //go:embed rates.yaml
-var defaults []byte // never written to
+var defaults []byte // read-only
 
-// Rates say how often parts fail in a year, and how long their repair takes.
+// Rates holds the annual failure rates and repair times of a cluster's components, and the frequency of planned
+// maintenance and backups.
 type Rates struct {
 	Machine Rate   `yaml:"machine" doc:"a machine loses power or breaks"`
 	Disk    Rate   `yaml:"disk" doc:"a disk dies, and its data with it"`
@@ -27,36 +28,36 @@ type Rates struct {
 	Backup  Backup `yaml:"backup" doc:"backups of etcd"`
 }
 
-// Backup says how often etcd is backed up.
+// Backup specifies how often etcd is backed up.
 type Backup struct {
 	Every time.Duration `yaml:"every" doc:"time between two backups"`
 	From  string        `yaml:"from" doc:"where the number comes from"`
 }
 
-// Work is planned work on all machines.
+// Maintenance specifies how often planned maintenance, such as an upgrade, is performed on all machines.
 type Work struct {
 	PerYear Number `yaml:"perYear" doc:"times a year"`
 	From    string `yaml:"from" doc:"where the number comes from"`
 }
 
-// Reboot is planned work in which all machines reboot.
+// Reboot specifies how often all machines are rebooted, and how long each reboot takes.
 type Reboot struct {
 	PerYear Number        `yaml:"perYear" doc:"times a year"`
 	Takes   time.Duration `yaml:"takes" doc:"for how long each machine is off; at most 1h"`
 	From    string        `yaml:"from" doc:"where the numbers come from"`
 }
 
-// Rate is how often a part fails, and how long its repair takes. The zero value means that neither is known.
+// Rate specifies how often a component fails and how long its repair takes. The zero value means that both are unknown.
 type Rate struct {
 	PerYear Number        `yaml:"perYear" doc:"failures of each in a year"`
 	Repair  time.Duration `yaml:"repair" doc:"until it works again"`
 	From    string        `yaml:"from" doc:"where the numbers come from"`
 }
 
-// Part returns a part that fails at this rate.
+// Component returns a named component that fails and is repaired at this rate.
 func (r *Rate) Part(name string) Part { return Part{name, float64(r.PerYear), r.Repair} }
 
-// Times returns the rates with so many times as many failures.
+// Scaled returns a copy of the rates with every failure rate multiplied by factor.
 func (r Rates) Times(factor float64) Rates {
 	for _, rate := range []*Rate{&r.Machine, &r.Disk, &r.Zone, &r.Link, &r.Process, &r.Mistake} {
 		rate.PerYear *= Number(factor)
@@ -64,8 +65,8 @@ func (r Rates) Times(factor float64) Rates {
 	return r
 }
 
-// ReadRates returns the default rates, replaced by those in data where it has some. nil: no data. An error is a
-// *source.Problems.
+// ReadRates returns the default rates, overridden by any entries in the YAML data, which may be nil. file is used in
+// error messages. The error is a *source.Problems.
 func ReadRates(file string, data []byte) (Rates, error) {
 	var rates Rates
 	if err := rates.read("rates.yaml", defaults); err != nil || data == nil {
@@ -91,7 +92,7 @@ func (r *Rates) read(file string, data []byte) error {
 		}
 	}
 	source.NewDecoder(problems).Decode(root, r)
-	for _, key := range []string{"link", "process"} { // which have no defaults
+	for _, key := range []string{"link", "process"} { // these two rates have no defaults, so both fields are required
 		for _, field := range []string{"perYear", "repair"} {
 			if rate := root.Get(key); rate != nil && rate.Kind == source.Map && rate.Get(field) == nil {
 				problems.At(rate, "%s: no %s, want both perYear and repair: there are no usual values", key, field)
@@ -102,7 +103,8 @@ func (r *Rates) read(file string, data []byte) error {
 	return problems.Err()
 }
 
-// checkLengths reports repairs that take longer than a year in a year, and reboots and backups out of their range.
+// checkDurations rejects repair times that add up to more than a year per year, and reboot or backup durations that are
+// out of range.
 func (r *Rates) checkLengths(root *source.Node, problems *source.Problems) {
 	for _, entry := range []struct {
 		key string
@@ -123,10 +125,10 @@ func (r *Rates) checkLengths(root *source.Node, problems *source.Problems) {
 	}
 }
 
-// Share is a part of a whole: 0.05 or 5%.
+// Fraction is a proportion between 0 and 1. In a file it is written as 0.05 or 5%.
 type Share float64
 
-// DecodeNode reads a share.
+// DecodeNode decodes a fraction written as a decimal or a percentage.
 func (v *Share) DecodeNode(d *source.Decoder, n *source.Node) {
 	text, percent := strings.CutSuffix(n.Text, "%")
 	number, err := strconv.ParseFloat(text, 64)
@@ -140,15 +142,15 @@ func (v *Share) DecodeNode(d *source.Decoder, n *source.Node) {
 	*v = Share(number)
 }
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Fraction.
 func (v *Share) Schema() map[string]any {
 	return map[string]any{"type": []string{"number", "string"}, "pattern": "^[0-9.]+%?$"}
 }
 
-// Number is a number that is not negative.
+// Number is a non-negative number in a rates or policy file.
 type Number float64
 
-// DecodeNode reads 0.56 or 3.
+// DecodeNode decodes a number between 0 and maxNumber, such as 0.56 or 3.
 func (v *Number) DecodeNode(d *source.Decoder, n *source.Node) {
 	number, err := strconv.ParseFloat(n.Text, 64)
 	if n.Kind != source.Scalar || err != nil || !(number >= 0 && number <= most) {
@@ -158,11 +160,11 @@ func (v *Number) DecodeNode(d *source.Decoder, n *source.Node) {
 	*v = Number(number)
 }
 
-// most is the highest number that is read: a policy may allow all minutes of a year, and nothing fails more often than
-// once a minute.
+// maxNumber is the largest accepted Number. A policy may allow every minute of a year, and nothing fails more than once
+// a minute.
 const most = minutesInAYear
 
-// Schema returns the JSON Schema.
+// Schema returns the JSON Schema of a Number.
 func (v *Number) Schema() map[string]any {
 	return map[string]any{"type": "number", "minimum": 0, "maximum": most}
 }

@@ -18,7 +18,7 @@ func TestRatesOfAFileReplaceSingleEntries(t *testing.T) {
 	assert.Equal(t, Reboot{PerYear: 12, Takes: time.Minute, From: "mine.yaml"}, mine.Reboot)
 	assert.Equal(t, []Share{0.05, 0.1}, []Share{usual.Common, mine.Common})
 	assert.Equal(t, usual.Zone, mine.Zone)
-	for text, want := range map[string]string{ // any order: each is checked alone
+	for text, want := range map[string]string{ // any order: each test case is independent
 		"machine: {perYear: -1}": `mine.yaml:1:20: perYear: the number -1, want a number from 0 to 525600`,
 		"machines: {perYear: 1}": `mine.yaml:1:1: unknown key "machines" (did you mean "machine"?); ` +
 			`allowed: machine, disk, zone, link, process, mistake, common, upgrade, reboot, backup`,

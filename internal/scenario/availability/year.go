@@ -1,8 +1,11 @@
-// Package availability computes the minutes a year that users lose when parts of a cluster fail.
+// Package availability computes a cluster's expected downtime in minutes per year.
 //
-// Each Part fails at its own rate and is then repaired. Losses says what users lose in each state; it comes from
-// simulations. Of sums over all states in which at most a few parts are down, so nothing is sampled. Parts are assumed
-// to fail independently of each other. A common cause, such as the power of a zone, is a part of its own.
+// Each Component fails at its own rate and is then repaired. Losses, which comes from simulations, gives the impact of
+// each failure state. ComputeYear sums over all states in which at most a few components are down, so no sampling is
+// involved. Components are assumed to fail independently; a common cause, such as a zone's power supply, is modeled as
+// a component of its own.
+//
+// Start reading at ComputeYear.
 package availability
 
 import (
@@ -11,35 +14,35 @@ import (
 	"time"
 )
 
-// A year has 365 days here.
+// These calculations assume a year of 365 days.
 const (
 	year           = 365 * 24 * time.Hour
 	minutesInAYear = 525_600
 )
 
-// Part is a part of a cluster that fails as a whole.
+// Component is a piece of a cluster that fails and is repaired as a whole.
 type Part struct {
 	Name    string
-	PerYear float64       // failures in a year of work; 0: never, or not known
-	Repair  time.Duration // from the failure until it works again
+	PerYear float64       // failures per year of operation; 0 if it never fails or the rate is unknown
+	Repair  time.Duration // mean time to repair (MTTR)
 }
 
-// Down returns the share of the time in which the part is down: MTTR / (MTBF + MTTR).
+// Unavailability returns the fraction of time that the component is down: MTTR / (MTBF + MTTR).
 func (p Part) Down() float64 {
-	ratio := p.PerYear * float64(p.Repair) / float64(year) // MTTR / MTBF
+	ratio := p.PerYear * float64(p.Repair) / float64(year) // the ratio of MTTR to MTBF
 	return ratio / (1 + ratio)
 }
 
-// Lost returns the minutes a year that a part costs alone: a share of the requests fails while it is down, and so many
-// seconds of requests are lost each time.
+// AnnualDowntime returns the minutes of downtime per year that the component causes by itself. settled is the fraction
+// of requests that fail while it is down, and seconds is the transient downtime per failure.
 func (p Part) Lost(settled, seconds float64) float64 {
 	return minutesInAYear*p.Down()*settled + p.PerYear*seconds/60
 }
 
-// Set is a set of parts: the index of each as a rune, in ascending order. Like any string it can be the key of a map.
+// ComponentSet is a set of component indexes, encoded as runes in ascending order so that it can be used as a map key.
 type Set string
 
-// With returns the set with one more part.
+// With returns the set with component i added.
 func (s Set) With(i int) Set {
 	if s.Has(i) {
 		return s
@@ -51,10 +54,10 @@ func (s Set) With(i int) Set {
 	return s[:at] + Set(rune(i)) + s[at:]
 }
 
-// Has reports whether a part is in the set.
+// Has reports whether component i is in the set.
 func (s Set) Has(i int) bool { return strings.ContainsRune(string(s), rune(i)) }
 
-// Parts returns the indexes of the parts in the set.
+// Indexes returns the component indexes in the set, in ascending order.
 func (s Set) Parts() []int {
 	var all []int
 	for _, r := range string(s) {
@@ -63,13 +66,13 @@ func (s Set) Parts() []int {
 	return all
 }
 
-// sets returns all sets of up to most parts that can fail, the smaller ones first.
+// failureStates returns every set of up to maxFailures components that can fail, smallest sets first.
 func sets(parts []Part, most int) []Set {
 	all := []Set{""}
 	for begin, size := 0, 1; size <= most; size++ {
 		end := len(all)
 		for _, s := range all[begin:end] {
-			for i := slices.Max(append(s.Parts(), -1)) + 1; i < len(parts); i++ { // ascending, so that each set comes once
+			for i := slices.Max(append(s.Parts(), -1)) + 1; i < len(parts); i++ { // add indexes in ascending order so that each set is generated once
 				if parts[i].PerYear > 0 {
 					all = append(all, s.With(i))
 				}
@@ -80,31 +83,33 @@ func sets(parts []Part, most int) []Set {
 	return all
 }
 
-// Losses says what users lose of one promise.
+// Losses describes the impact of component failures on one SLO.
 type Losses interface {
-	// Settled is the share of the requests that fail while these parts are down, once the cluster has settled.
+	// Settled returns the fraction of requests that fail in the steady state while the given components are down.
 	Settled(down Set) float64
-	// Change is how many seconds of requests are lost in addition when one more part fails, and when it comes back.
+	// Transient returns the additional seconds of downtime when one more component fails and when it recovers.
 	Change(down Set, part int) (failover, back float64)
 }
 
-// Year is what users lose of a promise in an average year.
+// Year holds the expected downtime of one SLO in an average year.
 type Year struct {
-	Settled    float64 // minutes lost while parts are down, after the cluster has settled
-	Failover   float64 // minutes lost until the cluster has settled, after each failure and each return
-	NotCovered float64 // upper bound of the minutes lost while more parts are down than were considered
-	Outages    float64 // how often an outage begins that lasts until something is repaired
+	Settled    float64 // steady-state downtime in minutes, while components are down
+	Failover   float64 // transient downtime in minutes, after each failure and each recovery
+	NotCovered float64 // upper bound on the minutes of downtime in states with more failed components than were considered
+	Outages    float64 // number of outages per year that last until a repair
 	Length     time.Duration
-	Shares     map[Set]float64 // minutes lost while exactly these parts are down, or when the last of them changes
+	Shares     map[Set]float64 // minutes of downtime attributed to each set of failed components, including transitions into and out of it
 }
 
-// Minutes returns the minutes lost in all states that were considered.
+// Minutes returns the total minutes of downtime over all states that were considered.
 func (y *Year) Minutes() float64 { return y.Settled + y.Failover }
 
-// Lasting is the share of failed requests from which on a state counts as an outage. chosen: fewer may be chance.
+// OutageThreshold is the fraction of failed requests at which a state counts as an outage. A heuristic: fewer failures
+// may be noise.
 const Lasting = 0.01
 
-// Of returns the losses of a year. It considers the states in which at most so many parts are down.
+// ComputeYear returns the expected annual downtime, considering all states in which at most maxFailures components are
+// down.
 func Of(parts []Part, most int, losses Losses) Year {
 	y := Year{Shares: map[Set]float64{}}
 	covered, out := 0.0, 0.0
@@ -127,7 +132,7 @@ func Of(parts []Part, most int, losses Losses) Year {
 	return y
 }
 
-// add adds minutes to the share of a set, and to a sum.
+// add adds minutes of downtime both to the entry for the set of failed components and to *sum.
 func (y *Year) add(down Set, minutes float64, sum *float64) {
 	if minutes > 0 {
 		y.Shares[down] += minutes
@@ -135,7 +140,7 @@ func (y *Year) add(down Set, minutes float64, sum *float64) {
 	}
 }
 
-// probability returns the share of the time in which exactly these parts are down.
+// probability returns the fraction of time during which exactly the given components are down.
 func probability(parts []Part, down Set) float64 {
 	p := 1.0
 	for i, part := range parts {
@@ -148,8 +153,8 @@ func probability(parts []Part, down Set) float64 {
 	return p
 }
 
-// changes adds what is lost when one more part fails, and when it comes back, while others are down for the share p of
-// the time. It also counts the outages that begin with that failure.
+// addTransitions adds the transient downtime from one more component failing and recovering, starting from a state that
+// has probability p. It also counts the outages that such a failure starts.
 func (y *Year) changes(parts []Part, down Set, p float64, losses Losses) {
 	works := losses.Settled(down) < Lasting
 	for i, part := range parts {

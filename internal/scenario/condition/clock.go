@@ -12,19 +12,19 @@ import (
 	"cel.dev/cel-go/common/types"
 )
 
-// Most conditions compare t with a constant. The result changes at one or two moments that are known before the run, so
-// the condition is not evaluated in between.
+// Most conditions that use t compare it with a constant. Their result can change only at one or two times that are
+// known in advance, so they need not be evaluated in between.
 
-// comparisons are the operators whose results change with t at known moments.
+// comparisonOperators lists the operators whose result, when comparing t with a constant, changes only at known times.
 var comparisons = [...]string{operators.Equals, operators.NotEquals, operators.Less, operators.LessEquals,
 	operators.Greater, operators.GreaterEquals}
 
-// clockUnits are the units in which a duration can be read.
+// clockUnits maps CEL's duration accessors, such as getSeconds, to their units.
 var clockUnits = map[string]time.Duration{overloads.TimeGetHours: time.Hour, overloads.TimeGetMinutes: time.Minute,
 	overloads.TimeGetSeconds: time.Second, overloads.TimeGetMilliseconds: time.Millisecond}
 
-// moments returns when comparisons of t with constants change, in the order of time; all is false when t stands
-// somewhere else, too.
+// timeBreakpoints returns the sorted times at which comparisons of t with constants change their result. all is false
+// if t is also used in any other way.
 func (l *Language) moments(checked *celast.AST) (list []time.Duration, all bool) {
 	all = true
 	for _, e := range celast.MatchDescendants(celast.NavigateAST(checked), celast.KindMatcher(celast.IdentKind)) {
@@ -38,7 +38,8 @@ func (l *Language) moments(checked *celast.AST) (list []time.Duration, all bool)
 	return slices.Compact(list), all
 }
 
-// compared returns when a comparison changes that t is one side of; known is false if it is part of something else.
+// breakpointsOf returns the times at which the comparison containing this use of t changes its result. known is false
+// if t is not being compared with a constant.
 func (l *Language) compared(checked *celast.AST, t celast.NavigableExpr) (at []time.Duration, known bool) {
 	side, unit := t, time.Nanosecond
 	outer, ok := side.Parent()
@@ -55,12 +56,12 @@ func (l *Language) compared(checked *celast.AST, t celast.NavigableExpr) (at []t
 	}
 	value, known := l.constant(checked, other)
 	if !known || value < 0 || value >= math.MaxInt64/int64(unit) {
-		return nil, known // never
+		return nil, known // t never reaches this value, or the value is unknown
 	}
 	return []time.Duration{time.Duration(value) * unit, time.Duration(value+1) * unit}, true
 }
 
-// constant returns the value of a duration or a number that nothing in the cluster decides.
+// evalConstant evaluates an expression that is a constant duration or integer. known is false for any other expression.
 func (l *Language) constant(checked *celast.AST, e celast.Expr) (value int64, known bool) {
 	program := l.part(checked, e)
 	if program == nil {
@@ -79,7 +80,8 @@ func (l *Language) constant(checked *celast.AST, e celast.Expr) (value int64, kn
 	return 0, false
 }
 
-// part compiles a part of an expression by itself, nil if it has no meaning alone.
+// compileSubexpression compiles part of an expression on its own. It returns nil if that part is not valid in
+// isolation.
 func (l *Language) part(checked *celast.AST, e celast.Expr) cel.Program {
 	text, err := cel.ExprToString(e, checked.SourceInfo())
 	if err != nil {

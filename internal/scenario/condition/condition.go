@@ -18,55 +18,56 @@ import (
 
 type activation = interpreter.Activation
 
-// Condition is a compiled expression.
+// Condition is a compiled CEL expression that evaluates to a boolean. It caches its last result.
 type Condition struct {
 	Text string
-	// Inputs are the inputs that the expression looks at; Clock that it looks at t.
+	// Inputs lists the parts of the cluster state that the expression reads. UsesTime is true if it reads the scenario
+	// time t.
 	Inputs []truth.Input
 	Clock  bool
-	// Moments are the times since the start at which the clock alone may change its value, as far as they are known.
+	// Breakpoints lists the known scenario times at which the passage of time alone can change the result.
 	Moments []time.Duration
-	// Workloads are the names that podsOf is asked for.
+	// Workloads lists the workload names that the expression passes to podsOf.
 	Workloads []Mention
-	// Always is set when nothing can change the value: it is Constant then.
+	// IsConstant is true if the result can never change. ConstantValue then holds that result.
 	Always, Constant bool
 
-	// Believes are the fields that only the API says, where nothing else is looked at: whoever may write there can set
-	// them.
+	// UnverifiedFields lists the status and Lease fields that the expression reads, if it relies on nothing else. Anyone
+	// with API write access can forge these fields.
 	Believes []string
 
-	restless bool     // it may at any other time, too
-	lists    []string // the lists of objects among the names
+	restless bool     // true if time can also change the result between Breakpoints
+	lists    []string // the object list variables, such as pods, that the expression uses
 	program  cel.Program
-	counted  func() cel.Program // the same for large clusters, nil if there is none; compiled when it is wanted
-	left     func() cel.Program // left side of a comparison, for details; compiled when one is wanted
-	seen     uint64             // sum of generations at the last evaluation, + 1
-	passed   int                // how many of the moments had come then
+	counted  func() cel.Program // lazily compiles the variant optimized for large clusters; returns nil if there is none
+	left     func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
+	seen     uint64             // sum of the inputs' change counters at the last evaluation, plus 1
+	passed   int                // number of breakpoints that had passed at the last evaluation
 	last     Value
-	spent    uint64 // what its evaluations have cost, as far as that is watched
+	spent    uint64 // accumulated CEL cost of all evaluations, if cost tracking is enabled
 }
 
-// Value is what a condition was found to be.
+// Result is the outcome of evaluating a condition.
 type Value struct {
 	Holds bool
-	Err   string // why it could not be evaluated; then it does not hold
-	// GivenUp is set when evaluating it takes so long that it is not tried again.
+	Err   string // the evaluation error, if any; Holds is then false
+	// TooExpensive is true if evaluation exceeded the cost limit. The condition is then not evaluated again.
 	GivenUp bool
 }
 
-// Mention is a name in an expression, at a byte offset of its text.
+// Mention is a name that occurs in an expression, with its byte offset in the expression's text.
 type Mention struct {
 	Offset int
 	Name   string
 }
 
-// Issue is something wrong with an expression, at a byte offset of its text.
+// Issue is a compile error in an expression, with its byte offset in the expression's text.
 type Issue struct {
 	Offset  int
 	Message string
 }
 
-// Compile checks and compiles an expression.
+// Compile type-checks and compiles an expression. On failure it returns nil and the issues found.
 func (l *Language) Compile(text string) (*Condition, []Issue) {
 	ast, issues := l.compile(text)
 	if issues.Err() != nil {
@@ -118,7 +119,7 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 		return nil, []Issue{{0, err.Error()}}
 	}
 	c.program = program
-	if len(c.Inputs) == 0 && !c.Clock { // nothing in the cluster decides it, so what is wrong with it shows now
+	if len(c.Inputs) == 0 && !c.Clock { // the expression is independent of the cluster, so evaluate it now to surface errors
 		out, _, err := program.Eval(cel.NoVars())
 		if err != nil {
 			return nil, []Issue{{0, worded(err)}}
@@ -132,7 +133,7 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 	return c, nil
 }
 
-// noCondition finds an expression that is neither true nor false.
+// checkBoolean returns an issue if the expression does not have a boolean type.
 func noCondition(ast *cel.Ast) []Issue {
 	out := ast.OutputType()
 	if out.IsExactType(cel.BoolType) || out.IsExactType(cel.DynType) {
@@ -141,7 +142,7 @@ func noCondition(ast *cel.Ast) []Issue {
 	return []Issue{{0, fmt.Sprintf("the expression is %s, want a condition: true or false", typeName(out.String()))}}
 }
 
-// once returns a function that compiles when it is first called.
+// lazyProgram returns a function that calls compile on first use and caches the result.
 func once(compile func() cel.Program) func() cel.Program {
 	var program cel.Program
 	done := false
@@ -153,7 +154,7 @@ func once(compile func() cel.Program) func() cel.Program {
 	}
 }
 
-// isLocal reports whether a name is the variable of a macro around it, as t in taints.exists(t, t.key == "x").
+// isLocal reports whether an identifier is bound by an enclosing macro, like t in taints.exists(t, t.key == "x").
 func isLocal(ident celast.NavigableExpr) bool {
 	inner := ident
 	for outer, ok := inner.Parent(); ok; outer, ok = inner.Parent() {
@@ -189,7 +190,8 @@ func (c *Condition) look(input truth.Input) {
 	}
 }
 
-// unknownName finds literals that name what the scenario does not have.
+// findUnknownName looks for a string literal in a call that names a machine, node, probe or component that does not
+// exist. It returns the literal and an error message, or "" if there is none.
 func (l *Language) unknownName(call celast.CallExpr) (at celast.Expr, message string) {
 	args := call.Args()
 	check := func(i int, what string, known []string) (celast.Expr, string) {
@@ -226,7 +228,7 @@ func (l *Language) unknownName(call celast.CallExpr) (at celast.Expr, message st
 	return nil, ""
 }
 
-// literal returns the text that an expression is.
+// stringLiteral returns the value of e if e is a string literal.
 func literal(e celast.Expr) (string, bool) {
 	if e.Kind() != celast.LiteralKind {
 		return "", false
@@ -245,7 +247,7 @@ func shorten(words []string) string {
 	return strings.Join(words, ", ")
 }
 
-// leftSide compiles the left operand of a comparison, nil if the expression is none.
+// leftSide compiles the left operand of a comparison. It returns nil if the expression is not a comparison.
 func (l *Language) leftSide(checked *celast.AST) cel.Program {
 	e := checked.Expr()
 	if e.Kind() != celast.CallKind || len(e.AsCall().Args()) != 2 {
@@ -257,8 +259,8 @@ func (l *Language) leftSide(checked *celast.AST) cel.Program {
 	return l.part(checked, e.AsCall().Args()[0])
 }
 
-// Evaluate returns what the condition is now; changed is false when nothing that it looks at has changed since it was
-// last asked, and the value is that of then.
+// Evaluate returns the condition's current result. If none of its inputs has changed since the previous call, it
+// returns the cached result and changed is false.
 func (c *Condition) Evaluate(o *Observer) (value Value, changed bool) {
 	sum := uint64(1)
 	changes := o.World.Changes()
@@ -296,8 +298,8 @@ func (c *Condition) Evaluate(o *Observer) (value Value, changed bool) {
 	return c.last, true
 }
 
-// Explain says in a few words why the condition is what it is: the value of the left side of a comparison, or the
-// error.
+// Explain briefly explains the last result. It returns the evaluation error or the value of a comparison's left
+// operand, or "" if there is neither.
 func (c *Condition) Explain(o *Observer) string {
 	if c.last.Err != "" {
 		return c.last.Err
@@ -329,7 +331,7 @@ func typeName(name string) string {
 	return "of type " + name
 }
 
-// byteOffset translates CEL's line (from 1) and column (runes, from 0).
+// byteOffset converts a CEL position (1-based line, 0-based column in runes) to a byte offset in text.
 func byteOffset(text string, line, column int) int {
 	offset := 0
 	for ; line > 1; line-- {

@@ -117,7 +117,7 @@ func TestMistakesAreFoundBeforeTheRunWithTheirPlace(t *testing.T) {
 func TestWhatFailsWhileRunningIsFalseAndSaysWhy(t *testing.T) {
 	l := New(Names{})
 	o := observe(newWorld(), l)
-	for text, why := range map[string]string{ // any order: independent
+	for text, why := range map[string]string{ // any order: each test case is independent
 		`nodes["worker-2"].ready == "True"`:                                      "no such key: worker-2",
 		`pods[0].spec.nodeName == "worker-1"`:                                    "no such key: nodeName",
 		`pods[7].spec.nodeName == "worker-1"`:                                    "index out of bounds: 7",
@@ -172,7 +172,7 @@ func TestConditionIsEvaluatedOnlyWhenAnInputChanged(t *testing.T) {
 	assert.Equal(t, "1", left.Explain(o))
 }
 
-// Time always moves. What compares it with constants is asked again only when that makes a difference.
+// A condition that compares t with constants must be reevaluated only at the times when its result can change.
 func TestConditionKnowsWhenTheClockMatters(t *testing.T) {
 	l := New(Names{})
 	now := time.Duration(0)
@@ -230,9 +230,9 @@ func BenchmarkEvaluate(b *testing.B) {
 	}
 }
 
-// What only the API says can be written by whoever is graded. What machines, or answers to requests, bear out cannot.
+// A learner can forge fields that exist only in the API, but not state that machines or probe responses confirm.
 func TestBelievesNamesWhatAnybodyCanWrite(t *testing.T) {
-	for text, fields := range map[string][]string{ // any order: each by itself
+	for text, fields := range map[string][]string{ // any order: each test case is independent
 		`pods.all(p, p.status.phase == "Running")`:                                {"status.phase"},
 		`deployments.exists(d, d.status.readyReplicas == 2)`:                      {"status.readyReplicas"},
 		`nodes["worker-1"].status.conditions.exists(c, c.status == "True")`:       {"status.conditions"},

@@ -12,21 +12,25 @@ import (
 	"ksim/sim/api"
 )
 
-// In a large cluster pods.filter(p, ...), all, exists and exists_one are kept count of as the named filters are, where
-// what stands in them looks at nothing but p: CEL would ask it of every pod after every change. So are those of events
-// and all other lists.
+// CEL evaluates filter, all, exists and exists_one for every list element after every change, which is slow in large
+// clusters. If the macro's body depends only on its loop variable, this file replaces it with a count that is updated
+// incrementally, like the built-in pod filters. This applies to pods, events and all other object lists.
 
-// manyObjects is how long a list makes that worth a second compilation. chosen: going over shorter ones is as quick.
+// longListThreshold is the list length at which the incremental variant of an expression is compiled. A heuristic:
+// scanning shorter lists is just as fast.
 const manyObjects = 300
 
-// countingCalls has the functions that stand for the macros; no expression can name them.
+// countingCalls maps each macro to the internal function that replaces it. The "@" prefix keeps user expressions from
+// calling these functions.
 var countingCalls = map[string]string{operators.Filter: "@where", operators.All: "@every", operators.Exists: "@some",
 	operators.ExistsOne: "@one"}
 
-// only is what the list of the one object begins with that a test is about: only_pods.
+// singletonListPrefix prefixes the name of the one-element list against which a macro body is evaluated, as in
+// only_pods.
 const only = "only_"
 
-// counted compiles an expression anew, with macros over pods replaced. It returns nil where there are none.
+// compileIncremental recompiles an expression with its macros over object lists replaced by incremental counts. It
+// returns nil if no macro can be replaced.
 func (l *Language) counted(ast *cel.Ast) cel.Program {
 	replacing := &replacing{language: l}
 	optimizer, err := cel.NewStaticOptimizer(replacing)
@@ -44,7 +48,7 @@ func (l *Language) counted(ast *cel.Ast) cel.Program {
 	return program
 }
 
-// replacing is the optimizer that puts functions in the place of macros.
+// macroReplacer is a CEL optimizer that replaces list macros with incremental counting functions.
 type replacing struct {
 	language *Language
 	done     int
@@ -84,7 +88,8 @@ func (r *replacing) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) bool 
 	return false
 }
 
-// selectsFrom returns the list of which an expression is a part, as pods or podsOf(...).running(); "" if it is none.
+// sourceList returns the name of the object list that an expression selects from, such as "pods" for
+// podsOf(...).running(), or "" if there is none.
 func selectsFrom(e celast.Expr) string {
 	switch e.Kind() {
 	case celast.IdentKind:
@@ -107,7 +112,7 @@ func selectsFrom(e celast.Expr) string {
 	return ""
 }
 
-// looksOnlyAt reports whether a macro's body names only variables of its own.
+// usesOnlyLocals reports whether a macro's body refers only to macro-bound variables.
 func looksOnlyAt(e celast.NavigableExpr, loop celast.ComprehensionExpr) bool {
 	names := celast.MatchDescendants(e, celast.KindMatcher(celast.IdentKind))
 	within := map[int64]bool{}
@@ -120,7 +125,8 @@ func looksOnlyAt(e celast.NavigableExpr, loop celast.ComprehensionExpr) bool {
 	return true
 }
 
-// test makes the test that a macro's body is, if it can be compiled by itself.
+// registerPredicate compiles a macro body into a per-object predicate and registers it under its text. It returns false
+// if the body does not compile on its own.
 func (l *Language) test(list, text string) bool {
 	if _, known := l.registry.tests[text]; known {
 		return true
@@ -154,8 +160,9 @@ func (l *Language) test(list, text string) bool {
 	return true
 }
 
-// countingFunctions declares what stands for the macros. A test that cannot be made of an object, because a field is
-// not set, is an error as it is in CEL: of filter and exists_one always, of the others unless another object decides.
+// countingFunctions declares the functions that replace the list macros. Predicate errors, such as an unset field,
+// propagate as in CEL: always for filter and exists_one, and for all and exists unless another object determines the
+// result.
 func (r *registry) countingFunctions() []cel.EnvOption {
 	list := types.NewListType(types.NewTypeParamType("T"))
 	call := func(function string, result *types.Type, of func(all, those *selection) ref.Val) cel.EnvOption {

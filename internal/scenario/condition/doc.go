@@ -1,13 +1,13 @@
-// Package condition is the expression language of scenarios: CEL over the true state of a cluster.
+// Package condition implements the expression language of scenarios: CEL, evaluated against the actual state of a
+// simulated cluster.
 //
-// It models the table of names that conditions may use, API objects with Kubernetes' own field names and types, and
-// tells which inputs an expression looks at, so that it is evaluated only when one of them has changed.
+// It defines the variables and functions that conditions may use, and exposes API objects with their Kubernetes field
+// names and types. It tracks which inputs an expression reads, so that the expression is reevaluated only when one of
+// them changes. CEL's extension libraries are not included, apart from the string, regular expression, quantity and
+// optional-value functions in library.go.
 //
-// It leaves out CEL's extension libraries.
+// Compile reports every statically detectable error (syntax, names, fields and types) with its position. Evaluation has
+// no side effects, and objects are wrapped lazily rather than converted.
 //
-// What always holds: what can be found wrong without running (syntax, names, fields, types) is found by Compile, with
-// its place; evaluation has no effect and costs nothing for objects that the expression does not touch: nothing is
-// converted.
-//
-// It is driven by whoever watches a run, between two kernel events. Start reading at Language, then Condition.
+// The caller evaluates conditions between kernel events. Start reading at Language, then Condition.
 package condition

@@ -12,7 +12,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// world is a cluster that stands still until a test moves it.
+// fakeWorld is a static truth.World that changes only when a test modifies it.
 type world struct {
 	changes  truth.Changes
 	objects  map[string][]api.Object

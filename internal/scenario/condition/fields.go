@@ -8,18 +8,19 @@ import (
 	"cel.dev/cel-go/common/types"
 )
 
-// Fields is a condition over the fields of a Go struct, named as in JSON.
+// StructCondition is a compiled condition over the fields of a Go struct, which it refers to by their JSON names.
 type Fields[T any] struct {
 	text     string
 	registry *registry
 	program  cel.Program
 }
 
-// OverFields checks and compiles a condition over the fields of T.
+// CompileForStruct type-checks and compiles a condition over the fields of T. On failure it returns nil and the issues
+// found.
 func OverFields[T any](text string) (*Fields[T], []Issue) {
 	r, err := newRegistry()
 	if err != nil {
-		panic(err) // cannot fail: it registers CEL's own types
+		panic(err) // cannot fail: only CEL's built-in types are registered
 	}
 	of := r.structOf(reflect.TypeFor[T]())
 	r.fill(of)
@@ -30,7 +31,7 @@ func OverFields[T any](text string) (*Fields[T], []Issue) {
 	}
 	env, err := cel.NewEnv(options...)
 	if err != nil {
-		panic(err) // cannot fail: the declarations follow from T
+		panic(err) // cannot fail: the declarations are derived from T
 	}
 	l := &Language{env: env, registry: r, words: append(of.names, general...),
 		hint: "; there are: " + strings.Join(of.names, ", ")}
@@ -48,10 +49,10 @@ func OverFields[T any](text string) (*Fields[T], []Issue) {
 	return &Fields[T]{text, r, program}, nil
 }
 
-// String is the condition as it was written.
+// String returns the condition's source text.
 func (f *Fields[T]) String() string { return f.text }
 
-// Of evaluates the condition.
+// Evaluate evaluates the condition against the fields of value.
 func (f *Fields[T]) Of(value *T) Value {
 	fields := map[string]any{}
 	of := f.registry.structOf(reflect.TypeFor[T]())

@@ -6,8 +6,7 @@ import (
 	"cel.dev/cel-go/common/types"
 )
 
-// foregone returns the value of a condition that always has the same result, because no size is below 0:
-// pods.size() >= 0.
+// constantResult detects conditions whose result is fixed because sizes are never negative, such as pods.size() >= 0.
 func foregone(e celast.Expr) (value, known bool) {
 	if e.Kind() != celast.CallKind {
 		return false, false
@@ -18,7 +17,7 @@ func foregone(e celast.Expr) (value, known bool) {
 		value, known = foregone(args[0])
 		return !value, known
 	case name == operators.LogicalAnd || name == operators.LogicalOr:
-		decides := name == operators.LogicalOr // the value of one side that decides for both
+		decides := name == operators.LogicalOr // the operand value that short-circuits the operator
 		one, known := foregone(args[0])
 		other, also := foregone(args[1])
 		if known && one == decides || also && other == decides {
@@ -46,7 +45,7 @@ func foregone(e celast.Expr) (value, known bool) {
 	return false, false
 }
 
-// mirrored are the comparisons that say the same with the sides exchanged.
+// swappedOperators maps each comparison operator to the one that gives the same result with the operands swapped.
 var mirrored = map[string]string{operators.Less: operators.Greater, operators.Greater: operators.Less,
 	operators.LessEquals: operators.GreaterEquals, operators.GreaterEquals: operators.LessEquals,
 	operators.Equals: operators.Equals, operators.NotEquals: operators.NotEquals}
@@ -59,7 +58,8 @@ func number(e celast.Expr) (types.Int, bool) {
 	return n, ok
 }
 
-// isCount reports whether a number is a size, or a sum of sizes: it is never below 0.
+// isCount reports whether an expression is a size, a non-negative literal or a sum of these, and therefore never
+// negative.
 func isCount(e celast.Expr) bool {
 	if e.Kind() != celast.CallKind {
 		n, ok := number(e)

@@ -22,20 +22,20 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// variable is a name that conditions may use.
+// variable describes a top-level CEL variable that conditions may use.
 type variable struct {
 	name   string
 	input  truth.Input
-	typ    reflect.Type // of the elements
-	byKey  bool         // a map by name, not a list
+	typ    reflect.Type // Go type of the variable's elements
+	byKey  bool         // true if the variable is a map keyed by name rather than a list
 	single bool
-	plural string // of the resource that it shows
+	plural string // plural name of the API resource that the variable exposes, if any
 }
 
-// isList reports whether the name is a list of API objects.
+// isList reports whether the variable is a list of API objects.
 func (v *variable) isList() bool { return v.plural != "" && !v.byKey }
 
-// vocabulary is all names that conditions may use.
+// allVariables lists every cluster state variable that conditions may use.
 var vocabulary = variables()
 
 func variables() []variable {
@@ -62,8 +62,8 @@ func variables() []variable {
 	return append(known, others(known)...)
 }
 
-// others are the lists of all other objects, by the plurals of their resources: jobs, secrets, cronjobs. Objects
-// without a Go type are not among them.
+// otherResourceVariables returns a list variable for every remaining API resource, named by its plural, such as jobs or
+// secrets. Resources without a Go type are omitted.
 func others(known []variable) []variable {
 	var more []variable
 	for _, res := range api.Resources() {
@@ -76,7 +76,7 @@ func others(known []variable) []variable {
 	return more
 }
 
-// functionInputs says what the functions look at besides their receiver.
+// functionInputs returns the cluster state that a function reads in addition to its arguments.
 func functionInputs(function string) []truth.Input {
 	switch function {
 	case "podsOf":
@@ -89,36 +89,38 @@ func functionInputs(function string) []truth.Input {
 	return nil
 }
 
-// observerName is the hidden variable through which functions reach the observer; no expression can name it.
+// observerName is the hidden variable through which functions access the Observer. The "@" prefix keeps user
+// expressions from referring to it.
 const observerName = "@observer"
 
-// Language compiles conditions and evaluates them for one run.
+// Language is the CEL environment in which the conditions of one run are compiled and evaluated.
 type Language struct {
 	env      *cel.Env
 	registry *registry
 	names    Names
-	words    []string // that may stand in a condition, for people who look for the right one
-	hint     string   // where none is near
-	alone    *cel.Env // for what is asked of one object; nil: not made
-	many     int      // objects that make a long list
+	words    []string // variable and function names, used for "did you mean" suggestions
+	hint     string   // help text appended to an error when no similar name exists
+	alone    *cel.Env // environment for compiling per-object predicates; nil until first needed
+	many     int      // list length at which incremental counting is used
 }
 
-// Names are the names that a scenario knows; what a condition mentions by another is a mistake. nil: anything goes.
+// Names lists the machines, nodes and probes that exist in a scenario. Referring to any other name is a compile error.
+// A nil list accepts every name.
 type Names struct {
 	Machines []string
 	Nodes    []string
 	Traffic  []string
-	Servers  []string // machines with an API server
+	Servers  []string // machines that run an API server
 }
 
-// Components are the components that hold locks.
+// LeaderElectedComponents returns the names of the components that use leader election.
 func Components() []string { return []string{"kube-controller-manager", "kube-scheduler"} }
 
-// New makes the language.
+// New returns a Language whose conditions may refer to the given names.
 func New(names Names) *Language {
 	r, err := newRegistry()
 	if err != nil {
-		panic(err) // cannot fail: it registers CEL's own types
+		panic(err) // cannot fail: only CEL's built-in types are registered
 	}
 	node := r.structOf(reflect.TypeFor[corev1.Node]())
 	r.fill(node)
@@ -158,10 +160,11 @@ func nodeReady(v reflect.Value) string {
 			return string(c.Status)
 		}
 	}
-	return "Unknown" // as kubectl shows a node that has no Ready condition yet
+	return "Unknown" // kubectl also shows Unknown for a node that has no Ready condition yet
 }
 
-// noGuards keeps CEL from looking into a list before each call whether it holds pods: the compiler has seen to it.
+// noTypeGuards disables CEL's runtime check of a list's element type before each call. The type checker already
+// guarantees it.
 var noGuards = decls.DisableTypeGuards(true)
 
 func (r *registry) functions() []cel.EnvOption {
@@ -225,7 +228,7 @@ func podReady(p *corev1.Pod) bool {
 	return false
 }
 
-// splitName reads "ns/web", default where there is no namespace.
+// splitName splits "namespace/name". The namespace defaults to "default".
 func splitName(name string) (namespace, plain string) {
 	if namespace, plain, ok := strings.Cut(name, "/"); ok {
 		return namespace, plain

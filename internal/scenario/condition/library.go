@@ -15,19 +15,19 @@ import (
 	"cel.dev/cel-go/parser"
 )
 
-// Models the functions that Kubernetes adds to CEL for texts, regular expressions and quantities, and optional fields
+// Models the functions that Kubernetes adds to CEL for strings, regular expressions and quantities, and optional fields
 // (k8s.io/apiserver pkg/cel/library, pkg/cel/environment/base.go, v0.36). Leaves out: format and quote; the libraries
-// for lists, sets, URLs, addresses, semantic versions and authorization; macros with two variables.
+// for lists, sets, URLs, IP addresses, semantic versions and authorization; two-variable macros.
 //
-// The functions for texts are written here because cel-go's package ext would bring a library for formatting messages
-// into the engine that browsers load.
+// The string functions are reimplemented here because cel-go's ext package would add a message formatting library to
+// the WebAssembly build.
 
-// libraryNames are the functions of the library.
+// libraryNames lists the string, regular expression and quantity functions of the Kubernetes CEL library.
 var libraryNames = []string{"trim", "lowerAscii", "upperAscii", "charAt", "substring", "indexOf", "lastIndexOf",
 	"replace", "split", "join", "find", "findAll", "quantity", "isQuantity"}
 
-// compile compiles an expression. Few use the library and declaring it takes time, so it is added when the first
-// expression does not compile without it.
+// compile compiles an expression. Declaring the Kubernetes library is slow and few expressions need it, so it is added
+// only when an expression first fails to compile without it.
 func (l *Language) compile(text string) (*cel.Ast, *cel.Issues) {
 	ast, issues := compileIn(l.env, text)
 	if issues.Err() == nil || l.env.HasFunction("quantity") {
@@ -41,8 +41,8 @@ func (l *Language) compile(text string) (*cel.Ast, *cel.Issues) {
 	return env.Compile(text)
 }
 
-// compileIn is env.Compile. It tries CEL's Pratt parser first, because the default parser needs milliseconds to warm
-// up. Mistakes are left to the default parser: ksim's messages are made from its messages.
+// compileIn is a faster env.Compile. It tries CEL's Pratt parser first, because the default parser takes milliseconds
+// to warm up. On errors it falls back to the default parser, on whose messages ksim's own are based.
 func compileIn(env *cel.Env, text string) (*cel.Ast, *cel.Issues) {
 	pratt, err := parser.NewParser(parser.EnablePrattParser(true), parser.PopulateMacroCalls(true),
 		parser.Macros(env.Macros()...))
@@ -60,13 +60,13 @@ func compileIn(env *cel.Env, text string) (*cel.Ast, *cel.Issues) {
 	return env.Compile(text)
 }
 
-// operands are what a method of a text is called with, sorted by type. The text itself is the first.
+// operands holds the arguments of a CEL string method, grouped by type. The receiver is the first string.
 type operands struct {
 	texts   []string
 	numbers []int
 }
 
-// number returns the i-th number, or a default if it was left out.
+// number returns the ith integer argument, or the default if it was omitted.
 func (o operands) number(i, otherwise int) int {
 	if i < len(o.numbers) {
 		return o.numbers[i]
@@ -74,7 +74,8 @@ func (o operands) number(i, otherwise int) int {
 	return otherwise
 }
 
-// textMethod declares a method of texts. If optional is set, it may be called with one more number after params.
+// stringMethod declares a CEL method on strings. If optional is true, the method also accepts an extra integer after
+// params.
 func textMethod(name string, params []*cel.Type, optional bool, result *cel.Type,
 	do func(operands) (any, error)) cel.EnvOption {
 	binding := cel.FunctionBinding(func(args ...ref.Val) ref.Val {
@@ -135,7 +136,7 @@ func textFunctions() []cel.EnvOption {
 	}
 }
 
-// shiftLetters returns a method that turns the 26 letters from one on into those from another one on.
+// shiftLetters returns a string method that maps the 26 ASCII letters starting at from to those starting at to.
 func shiftLetters(from, to rune) func(operands) (any, error) {
 	return func(o operands) (any, error) {
 		return strings.Map(func(r rune) rune {
@@ -147,7 +148,7 @@ func shiftLetters(from, to rune) func(operands) (any, error) {
 	}
 }
 
-// substring counts characters, as all positions in CEL do, and not bytes.
+// substring returns text[from:to], counting characters rather than bytes, as CEL does.
 func substring(text string, from, to int) (string, error) {
 	characters := []rune(text)
 	for _, at := range []int{from, to} {
@@ -177,7 +178,7 @@ func lastIndexOf(o operands) (any, error) {
 	if _, err := substring(o.texts[0], latest, length); err != nil {
 		return nil, err
 	}
-	start, _ := substring(o.texts[0], 0, min(latest+len([]rune(o.texts[1])), length)) // cannot fail: it was checked
+	start, _ := substring(o.texts[0], 0, min(latest+len([]rune(o.texts[1])), length)) // cannot fail: the range was checked above
 	at := strings.LastIndex(start, o.texts[1])
 	if at < 0 {
 		return -1, nil
@@ -185,7 +186,8 @@ func lastIndexOf(o operands) (any, error) {
 	return len([]rune(start[:at])), nil
 }
 
-// maxText is the longest text that a function makes, in bytes. chosen: no object in etcd is larger.
+// maxStringBytes limits the length of a string that a library function may produce. A heuristic: no object in etcd is
+// larger.
 const maxText = 3 << 19
 
 var errLongText = errors.New("text limit exceeded")
@@ -203,7 +205,7 @@ func replace(o operands) (any, error) {
 }
 
 func findAll(text, pattern string, most int) ([]string, error) {
-	if len(text)*len(pattern)/bytesPerCost > maxCost { // the search would be over before its cost is counted
+	if len(text)*len(pattern)/bytesPerCost > maxCost { // check the cost up front, because CEL charges it only after the search has finished
 		return nil, errLongText
 	}
 	re, err := regexp.Compile(pattern)
@@ -231,10 +233,10 @@ func join(list, separator ref.Val) ref.Val {
 	return types.String(joined.String())
 }
 
-// libraryCost charges for the library's functions by the size of what they read and make.
+// libraryCost computes the CEL cost of library functions from the size of their inputs and results.
 type libraryCost struct{}
 
-// bytesPerCost is CEL's own rate for going through a text.
+// bytesPerCost is the number of string bytes per CEL cost unit, the same rate that CEL itself uses.
 const bytesPerCost = 10
 
 // CallCost implements cost.ActualCostEstimator.

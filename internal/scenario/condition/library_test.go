@@ -42,7 +42,7 @@ func TestTheFunctionsOfKubernetesRulesCanBeUsed(t *testing.T) {
 func TestTheLibraryReportsMistakesAndStaysWithinTheLimits(t *testing.T) {
 	const tenfold = `.replace("a", "aaaaaaaaaa")`
 	million := `"a"` + strings.Repeat(tenfold, 6)
-	for text, says := range map[string]string{ // any order: independent
+	for text, says := range map[string]string{ // any order: each test case is independent
 		`"a".substring(2) == ""`:                                         "index out of range: 2",
 		`"a".find("(") == ""`:                                            "not a regular expression",
 		`quantity("1MB").sign() == 1`:                                    "quantities must match",

@@ -9,16 +9,17 @@ import (
 	"cel.dev/cel-go/common/types"
 )
 
-// How much CEL may reckon, in its own units of cost and of elements kept. chosen: half a second at most for one
-// evaluation, and some ten seconds for all those of a run. A loop over 300 pods inside another one costs one million.
+// Limits on CEL evaluation, in CEL cost units and retained elements. Heuristics: they allow about half a second per
+// evaluation and about ten seconds per run. For scale, two nested loops over 300 pods cost one million units.
 const (
 	maxCost     = 10_000_000
 	maxElements = 1_000_000
 	maxSpent    = 300_000_000
 )
 
-// limits returns what keeps an expression from taking forever. One loop alone is as long as its list, and is not
-// watched, since watching costs time; loops in loops and behind loops can multiply, and so can the library's functions.
+// costLimitOptions returns the program options that bound an expression's running time. Cost tracking is slow, so it is
+// skipped for a single loop, which is linear in its list. It is enabled for multiple loops and for library functions,
+// whose costs can multiply.
 func limits(checked *celast.AST) []cel.ProgramOption {
 	loops := celast.MatchDescendants(celast.NavigateAST(checked), celast.KindMatcher(celast.ComprehensionKind))
 	calls := celast.MatchDescendants(celast.NavigateAST(checked), func(e celast.NavigableExpr) bool {
@@ -30,12 +31,12 @@ func limits(checked *celast.AST) []cel.ProgramOption {
 	return []cel.ProgramOption{cel.CostTracking(libraryCost{}), cel.CostLimit(maxCost), cel.MemoryLimit(maxElements)}
 }
 
-// tooMuch reports whether the limits stopped an evaluation.
+// isLimitExceeded reports whether err means that an evaluation hit a cost or memory limit.
 func tooMuch(err error) bool { return err != nil && strings.Contains(err.Error(), "limit exceeded") }
 
 const tooMuchText = "it takes too long to evaluate: nested loops, or loops over the results of loops, multiply"
 
-// worded returns the message that people see for an error of CEL.
+// errorMessage returns the user-facing message for a CEL evaluation error.
 func worded(err error) string {
 	if tooMuch(err) {
 		return tooMuchText
@@ -43,7 +44,8 @@ func worded(err error) string {
 	return err.Error()
 }
 
-// Objects of the cluster and maps of them are only looked at, so they count as one element kept, whatever is in them.
+// Cluster objects and collections of them are only referenced, never copied, so each counts as one element toward CEL's
+// memory limit.
 
 // AggregateSize implements types.AggregateSizeVisitor.
 func (o *object) AggregateSize(types.AggregateSizer) uint32 { return 1 }

@@ -16,18 +16,18 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Observer is the state that conditions are evaluated over: the names of the language bound to a running cluster. It
-// keeps what it has made of an input until that input changes.
+// Observer binds the language's variables to a running cluster, and is the CEL activation against which conditions are
+// evaluated. It caches the CEL value of each input until that input changes.
 type Observer struct {
 	World   truth.World
-	Now     func() time.Duration // since the start of the scenario
+	Now     func() time.Duration // returns the time since the scenario started
 	Traffic func() map[string]TrafficView
 
 	language *Language
 	self     ref.Val
 	inputs   map[string]*cached
 	owned    map[string]*ownedPods
-	machines []string // their names, sorted; nil: nobody has asked
+	machines []string // sorted machine names; nil until first needed
 }
 
 type cached struct {
@@ -35,10 +35,10 @@ type cached struct {
 	generation uint64
 	value      ref.Val
 	resource   *api.Resource
-	objects    *objects // of a list of API objects
+	objects    *objects // set only if the variable is a list of API objects
 }
 
-// Bind makes the language's names speak of a cluster.
+// Bind initializes o so that the language's variables refer to its cluster, and returns o.
 func (l *Language) Bind(o *Observer) *Observer {
 	o.language = l
 	o.self = &object{l.registry, l.registry.structOf(reflect.TypeFor[Observer]()), reflect.ValueOf(o).Elem()}
@@ -109,7 +109,7 @@ func (o *Observer) read(in *cached) ref.Val {
 	return m
 }
 
-// isLong reports whether one of some lists is so long that going over it after each change would take long.
+// hasLongList reports whether any of the named object lists is too long to scan after every change.
 func (o *Observer) isLong(lists []string) bool {
 	return slices.ContainsFunc(lists, func(name string) bool {
 		return len(o.World.Objects(o.inputs[name].resource)) >= o.language.many
@@ -119,7 +119,7 @@ func (o *Observer) isLong(lists []string) bool {
 // Parent implements cel.Activation.
 func (o *Observer) Parent() activation { return nil }
 
-// filter returns the pods of a list for which a test holds.
+// filter returns the pods in list that satisfy the predicate.
 func (r *registry) filter(list ref.Val, t test) ref.Val {
 	if s, ok := list.(*selection); ok {
 		return s.where(t)
@@ -134,13 +134,14 @@ func (r *registry) filter(list ref.Val, t test) ref.Val {
 	return types.NewRefValList(r, kept)
 }
 
-// ownedPods is the test of podsOf, as long as the workload has the same ReplicaSets.
+// ownerPredicate is the cached predicate behind podsOf. It stays valid until any ReplicaSet changes.
 type ownedPods struct {
 	test
-	generation uint64 // of ReplicaSets, + 1
+	generation uint64 // the ReplicaSet change counter when the predicate was built, plus 1
 }
 
-// podsOf returns the pods of a Deployment, ReplicaSet, StatefulSet or DaemonSet, by their controllers.
+// podsOf returns the pods of a workload, such as a Deployment, StatefulSet or DaemonSet, by following controller
+// references.
 func (o *Observer) podsOf(name string) ref.Val {
 	owned := o.owned[name]
 	if now := o.World.Changes().Of[truth.ReplicaSets] + 1; owned == nil || owned.generation != now {
@@ -153,7 +154,7 @@ func (o *Observer) podsOf(name string) ref.Val {
 
 func (o *Observer) ownedBy(workload string) test {
 	namespace, name := splitName(workload)
-	var sets []string // ReplicaSets of the Deployment
+	var sets []string // names of the ReplicaSets that the Deployment owns
 	for _, obj := range o.World.Objects(o.inputs["replicasets"].resource) {
 		if owner := metav1.GetControllerOfNoCopy(obj); owner != nil && owner.Kind == "Deployment" && owner.Name == name &&
 			obj.GetNamespace() == namespace {

@@ -16,28 +16,30 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Who may write to the API can write any status: that a node is Ready whose kubelet is off, that a pod runs which no
-// machine has, that a Lease is held. Proven shows the state of a cluster without such statements.
+// Anyone with API write access can forge a status: a Ready node whose kubelet is off, a Running pod with no containers,
+// or a held Lease. VerifiedWorld presents the cluster's state with such false claims corrected.
 
-// unheard is how long a node counts as Ready after the last heartbeat of its kubelet: as long as it does for the
-// controller manager (--node-monitor-grace-period, 50s since v1.32).
+// heartbeatGracePeriod is how long a node counts as Ready after its kubelet's last heartbeat. It matches the controller
+// manager's --node-monitor-grace-period, which is 50s since v1.32.
 const unheard = 50 * time.Second
 
-// listenEvery is how often Proven looks for heartbeats. chosen: rarely enough to cost nothing.
+// heartbeatPollInterval is how often verifiedWorld checks for kubelet heartbeats. A heuristic: infrequent enough that
+// the cost is negligible.
 const listenEvery = time.Second
 
-// proven is a World in which the status of nodes and pods, and who holds a lock, is what the machines bear out.
+// verifiedWorld is a truth.World in which node status, pod status and Lease holders are verified against what is really
+// running on the machines.
 type proven struct {
 	truth.World
 	now     func() sim.Time
 	changes truth.Changes
-	total   uint64 // changes of the World at the last look, + 1
+	total   uint64 // the underlying World's total change count at the last refresh, plus 1
 	looked  sim.Time
-	heard   map[string]sim.Time // the last heartbeat of a node's kubelet
-	silent  []string            // nodes without a heartbeat for too long
-	turned  uint64              // how often that has changed
+	heard   map[string]sim.Time // time of the last kubelet heartbeat, by node name
+	silent  []string            // nodes whose last heartbeat is older than the grace period
+	turned  uint64              // number of times that silentNodes has changed
 	running map[container]bool
-	ran     uint64 // changes of machines that running shows, + 1
+	ran     uint64 // the machine change counter when the running map was built, plus 1
 	pods    corrected
 	nodes   corrected
 	slices  corrected
@@ -46,20 +48,22 @@ type proven struct {
 
 type container struct{ machine, namespace, pod, name string }
 
-// corrected is the list of a resource's objects with those replaced that claim too much.
+// correctedList caches a resource's objects, with those that make false claims replaced by corrected copies.
 type corrected struct {
-	made    uint64 // the generation of the list, + 1
+	made    uint64 // the resource's change counter when list was built, plus 1
 	list    []api.Object
-	wrong   int  // how many were replaced
-	counted bool // somebody has counted while there were some
+	wrong   int  // number of objects that were replaced
+	counted bool // true if some objects were replaced at the last call to Since
 }
 
-// Proven returns the state of a cluster as far as its machines bear it out.
+// VerifiedWorld wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep
+// forged API objects from earning points.
 func Proven(w truth.World, k *sim.Kernel) truth.World {
 	return &proven{World: w, now: k.Now, heard: map[string]sim.Time{}, born: newBirths(k)}
 }
 
-// Changes counts what may change something here, too: pods and nodes depend on the machines.
+// Changes returns the change counters, extended by indirect dependencies: the verified state of pods and nodes also
+// changes with the machines.
 func (w *proven) Changes() *truth.Changes {
 	base := w.World.Changes()
 	if w.total == base.Total+1 {
@@ -80,7 +84,7 @@ func (w *proven) Changes() *truth.Changes {
 	return &w.changes
 }
 
-// listen finds the nodes whose kubelets are silent.
+// pollHeartbeats updates the list of nodes whose kubelets have stopped sending heartbeats.
 func (w *proven) listen(now sim.Time) {
 	w.looked = now
 	var silent []string
@@ -96,7 +100,8 @@ func (w *proven) listen(now sim.Time) {
 	}
 }
 
-// Objects returns the objects of a resource, with nodes, pods and endpoints as they are, and dates that are true.
+// Objects returns the objects of a resource, with the status of nodes, pods and endpoints and the creation timestamps
+// corrected.
 func (w *proven) Objects(res *api.Resource) []api.Object {
 	switch res {
 	case api.Pods:
@@ -144,7 +149,8 @@ func (w *proven) correct(c *corrected, res *api.Resource, now uint64, fix func(a
 	return c.list
 }
 
-// Since cannot say what has changed while some objects are replaced.
+// Since returns the changes to a resource since a position. While any of its objects are being corrected, the changes
+// are reported as unknown.
 func (w *proven) Since(res *api.Resource, position uint64) (changes []truth.Change, now uint64, known bool) {
 	changes, now, known = w.World.Since(res, position)
 	c := map[*api.Resource]*corrected{api.Pods: &w.pods, api.Nodes: &w.nodes,
@@ -163,7 +169,8 @@ func (w *proven) Since(res *api.Resource, position uint64) (changes []truth.Chan
 	return changes, now, known
 }
 
-// Holder returns the machine in a component's lock, if the component believes there that it leads.
+// Holder returns the machine named in a component's leader election lock, but only if the component on that machine
+// also considers itself the leader.
 func (w *proven) Holder(component string) string {
 	if machine := w.World.Holder(component); slices.Contains(w.World.Leaders(component), machine) {
 		return machine
@@ -171,7 +178,7 @@ func (w *proven) Holder(component string) string {
 	return ""
 }
 
-// node returns a node as its kubelet bears it out.
+// verifyNode returns the node with its Ready condition set to Unknown if no kubelet is sending heartbeats for it.
 func (w *proven) node(object api.Object) api.Object {
 	node := object.(*corev1.Node)
 	if !slices.Contains(w.silent, node.Name) && w.has(node.Name) {
@@ -192,7 +199,8 @@ func (w *proven) has(machine string) bool {
 	return slices.ContainsFunc(w.World.Machines(), func(m truth.Machine) bool { return m.Name == machine })
 }
 
-// pod returns a pod as its containers bear it out: it runs if one of them does, and can be ready if all do.
+// verifyPod returns the pod with its status corrected to match its containers. It is Running only if some container
+// runs, and Ready only if all do.
 func (w *proven) pod(object api.Object) api.Object {
 	pod := object.(*corev1.Pod)
 	if pod.Status.Phase != corev1.PodRunning && !podReady(pod) {
@@ -219,7 +227,7 @@ func (w *proven) pod(object api.Object) api.Object {
 	return pod
 }
 
-// answering returns the addresses of the pods that run and are ready.
+// readyPodIPs returns the IP addresses of the pods that are verified to be running and ready.
 func (w *proven) answering() map[string]bool {
 	ready := map[string]bool{}
 	for _, object := range w.Objects(api.Pods) {
@@ -230,7 +238,8 @@ func (w *proven) answering() map[string]bool {
 	return ready
 }
 
-// endpoints returns a slice without the endpoints that are no ready pod. That of the API servers has no pods.
+// verifyEndpoints returns the EndpointSlice without endpoints that are not ready pods. The slice of the "kubernetes"
+// Service is exempt, because its endpoints are API servers.
 func endpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) api.Object {
 	idle := func(e discoveryv1.Endpoint) bool {
 		return !slices.ContainsFunc(e.Addresses, func(address string) bool { return ready[address] })
@@ -244,7 +253,7 @@ func endpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) api.Obje
 	return slice
 }
 
-// runs reports whether a container runs on its machine.
+// isRunning reports whether a container is really running on its machine.
 func (w *proven) runs(c container) bool {
 	if now := w.World.Changes().Of[truth.Machines] + 1; w.ran != now {
 		w.ran, w.running = now, map[container]bool{}
@@ -262,21 +271,22 @@ func (w *proven) runs(c container) bool {
 	return w.running[c]
 }
 
-// Data that is lost can be typed in again, and who writes to etcd can give it any creationTimestamp. Drills that ask
-// whether data has survived look at that field, so Proven shows when an object was there for the first time. One that
-// comes back from a snapshot, or with a member that was off, still has its uid.
+// A learner can retype lost data, and can give it any creationTimestamp by writing directly to etcd. Drills check that
+// field to see whether data survived, so VerifiedWorld reports when each UID was first seen. An object that returns
+// from a snapshot, or from an etcd member that was down, keeps its UID.
 
-// dated returns the resources that this is known of: what people create, and what a drill may ask for.
+// creationTrackedResources returns the resources whose creation times are verified: those that users create and drills
+// check.
 func dated() [4]*api.Resource {
 	return [...]*api.Resource{api.ConfigMaps, api.Deployments, api.StatefulSets, api.Services}
 }
 
-// births knows since when objects of one resource exist.
+// creationTracker records when each object of one resource was first seen.
 type births struct {
 	kernel   *sim.Kernel
 	resource *api.Resource
 	input    truth.Input
-	changes  uint64 // of the input at the last look, + 1
+	changes  uint64 // the resource's change counter at the last update, plus 1
 	position uint64
 	first    map[types.UID]sim.Time
 	shown    corrected
@@ -291,7 +301,7 @@ func newBirths(k *sim.Kernel) []*births {
 	return all
 }
 
-// look notes which objects are new.
+// update records the first-seen time of objects that have appeared since the last call.
 func (b *births) look(w truth.World, now sim.Time) {
 	count := w.Changes().Of[b.input] + 1
 	if count == b.changes {
@@ -318,7 +328,8 @@ func (b *births) note(object api.Object, now sim.Time) {
 	}
 }
 
-// date returns the object with the time when it was there first, if it claims to be older.
+// verifyCreationTime returns the object with its creationTimestamp set to its first-seen time, if it claims to be older
+// than that.
 func (b *births) date(object api.Object) api.Object {
 	first := metav1.NewTime(b.kernel.Wall(b.first[object.GetUID()])).Rfc3339Copy()
 	if claimed := object.GetCreationTimestamp(); !claimed.Before(&first) {
@@ -332,8 +343,8 @@ func (b *births) date(object api.Object) api.Object {
 	return dated
 }
 
-// believes returns the fields of statuses and Leases that a condition looks at, if it looks at nothing that
-// the machines bear out.
+// unverifiedFields returns the status and Lease fields that an expression reads, or nil if the expression also reads
+// state that the machines confirm.
 func believes(e celast.Expr, inputs []truth.Input) []string {
 	for _, input := range inputs {
 		if input >= truth.Machines {

@@ -11,13 +11,14 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// amountType is the type of what quantity("1Gi") returns. Quantities in objects are texts, as in Kubernetes' rules.
+// celQuantityType is the CEL type that quantity("1Gi") returns. Quantities inside API objects are strings, as in
+// Kubernetes validation rules.
 var amountType = types.NewOpaqueType("kubernetes.Quantity")
 
-// amount is a quantity as a CEL value.
+// quantityValue wraps a resource.Quantity as a CEL value.
 type amount struct{ q resource.Quantity }
 
-// enormous matches exponents whose digits would fill the memory when quantities are compared or added.
+// hugeExponent matches exponents so large that comparing or adding the quantity would exhaust memory.
 var enormous = regexp.MustCompile(`[eE][-+]?[0-9]{4}`)
 
 func parseAmount(text ref.Val) ref.Val {
@@ -71,7 +72,7 @@ func quantityFunctions() []cel.EnvOption {
 	}
 }
 
-// copyOf returns an amount or an integer as a quantity that may be changed.
+// toQuantity converts a CEL quantity or integer to a new resource.Quantity that the caller may modify.
 func copyOf(v ref.Val) *resource.Quantity {
 	if n, ok := v.(types.Int); ok {
 		return resource.NewQuantity(int64(n), resource.DecimalExponent)

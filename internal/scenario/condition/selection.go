@@ -11,30 +11,30 @@ import (
 	"ksim/sim/api"
 )
 
-// test is something that holds of an object or not. Nothing but the object decides it.
+// predicate is a boolean function of a single API object. It must not depend on any other state.
 type test struct {
-	name  string // two tests of the same name are the same
+	name  string // identifies the predicate; predicates with the same name are interchangeable
 	holds func(api.Object) (bool, error)
 }
 
-// ofPod is a test of pods that can always be made.
+// podPredicate returns a predicate over pods that never returns an error.
 func ofPod(name string, holds func(*corev1.Pod) bool) test {
 	return test{name, func(obj api.Object) (bool, error) { return holds(obj.(*corev1.Pod)), nil }}
 }
 
-// selection is a list of objects: those of a resource for which all tests hold, in their order in etcd. Most conditions
-// want to know how many they are, after each of the hundred thousand changes that the pods of a large cluster go
-// through: that is kept count of. The list itself is made when something else is asked.
+// selection is a lazy CEL list of the objects of one resource that satisfy all its predicates, in etcd key order. Most
+// conditions need only its size, after each of perhaps 100,000 pod changes in a large cluster, so the size is
+// maintained incrementally. The list itself is built only for other operations.
 type selection struct {
 	from  *objects
-	name  string // of all tests
+	name  string // the concatenated names of all predicates
 	tests []test
-	list  traits.Lister // nil: not made
+	list  traits.Lister // the materialized list; nil until first needed
 }
 
 var _ traits.Lister = (*selection)(nil)
 
-// where returns the objects of a selection for which one more test holds.
+// where returns a new selection that is further filtered by the given predicate.
 func (s *selection) where(t test) *selection {
 	return &selection{from: s.from, name: s.name + "\n" + t.name, tests: append(s.tests[:len(s.tests):len(s.tests)], t)}
 }
@@ -48,7 +48,7 @@ func (s *selection) holds(obj api.Object) (bool, error) {
 	return true, nil
 }
 
-// all makes the list.
+// materialize builds and caches the list of matching objects.
 func (s *selection) all() traits.Lister {
 	if s.list != nil {
 		return s.list
@@ -95,15 +95,15 @@ func (s *selection) Type() ref.Type { return types.ListType }
 // Value implements ref.Val.
 func (s *selection) Value() any { return s.all().Value() }
 
-// tally counts the objects of a selection.
+// selectionCount is the incrementally maintained size of a selection.
 type tally struct {
 	selection *selection
 	count     int
-	wrong     int   // objects of which a test cannot say whether it holds
-	problem   error // of one of them
+	wrong     int   // number of objects for which a predicate returned an error
+	problem   error // the most recent predicate error
 }
 
-// note takes an object in (by 1) or out (by -1).
+// adjust updates the count for an object that was added (by is 1) or removed (by is -1).
 func (t *tally) note(obj api.Object, by int) {
 	if obj == nil {
 		return
@@ -116,18 +116,18 @@ func (t *tally) note(obj api.Object, by int) {
 	}
 }
 
-// objects is what an observer keeps of a resource's objects.
+// objectCache holds an Observer's CEL values and selection counts for the objects of one resource.
 type objects struct {
 	*cached
 	observer *Observer
-	tallies  map[string]*tally // of selections, by their names
-	position uint64            // of the changes that the tallies have
-	values   []ref.Val         // all objects
-	spare    []ref.Val         // the memory of an earlier list
-	made     uint64            // the generation of values, + 1
+	tallies  map[string]*tally // the count of each selection, keyed by selection name
+	position uint64            // position in the change history up to which the counts are current
+	values   []ref.Val         // the CEL value of every object
+	spare    []ref.Val         // backing array of the previous values, kept for reuse
+	made     uint64            // the resource's change counter when values was built, plus 1
 }
 
-// tally returns how many objects the selection has now.
+// currentCount applies any pending changes and returns the selection's up-to-date count.
 func (s *selection) tally() *tally {
 	from := s.from
 	world := from.observer.World
@@ -136,7 +136,7 @@ func (s *selection) tally() *tally {
 		from.tallies = map[string]*tally{}
 	}
 	for _, c := range changes {
-		for _, t := range from.tallies { // any order: each by itself
+		for _, t := range from.tallies { // any order: each count is updated independently
 			t.note(c.Was, -1)
 			t.note(c.Is, 1)
 		}
@@ -152,7 +152,8 @@ func (s *selection) tally() *tally {
 	return t
 }
 
-// all returns all objects as CEL values, until the next change. Objects that have not changed keep theirs.
+// all returns every object as a CEL value. The result is valid until the next change. Values of unchanged objects are
+// reused.
 func (o *objects) all() []ref.Val {
 	now := o.observer.World.Changes().Of[o.input] + 1
 	if o.made == now {
@@ -162,7 +163,7 @@ func (o *objects) all() []ref.Val {
 	before, lag := o.values, 0
 	o.values, o.spare = o.spare[:0], o.values
 	for _, obj := range o.observer.World.Objects(o.resource) {
-		switch { // lag of those before are gone or changed, or as many new ones have come
+		switch { // lag counts consecutive objects without a reusable value, each either new or changed
 		case lag < len(before) && objectOf(before[lag]) == obj:
 			before = before[lag:]
 		case len(before) == 0 || objectOf(before[0]) != obj:

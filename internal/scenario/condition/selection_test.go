@@ -16,7 +16,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// telling is a world that says what has changed, as a running cluster does.
+// changeTrackingWorld is a fake world that reports its pod changes through Since, as a running cluster does.
 type telling struct {
 	*world
 	told []truth.Change
@@ -30,7 +30,7 @@ func (w *telling) Since(res *api.Resource, position uint64) ([]truth.Change, uin
 	return w.told[position-1:], now, true
 }
 
-// change makes, changes or removes a pod.
+// changeRandomPod creates, updates or deletes a random pod.
 func (w *telling) change(random *rand.Rand) {
 	pods := w.objects["pods"]
 	name := fmt.Sprintf("web-1-%02d", random.IntN(30))
@@ -69,7 +69,7 @@ func cmpText(a, b string) int {
 	return 0
 }
 
-// What is kept count of is what counting anew says, after every change.
+// After every change, incremental counting must give the same result as evaluating from scratch.
 func TestPodsAreCountedAsTheyChange(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	w := &telling{world: newWorld()}

@@ -14,17 +14,17 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// registry gives CEL the types of Go structs with their JSON names, and the values of such structs without converting
-// them.
+// registry is a CEL type provider that exposes Go structs under their JSON field names, and wraps their values without
+// converting them.
 type registry struct {
 	*types.Registry
 	structs map[string]*structType
 	byType  map[reflect.Type]*structType
-	tests   map[string]test        // of macros over lists, by their text
-	missed  map[string]*structType // of fields that were asked for and do not exist, by their names
+	tests   map[string]test        // predicates compiled from list macros, keyed by their source text
+	missed  map[string]*structType // maps each unknown field name to the struct in which it was looked up, for error hints
 }
 
-// structType is a Go struct as CEL sees it.
+// structType is the CEL view of a Go struct type.
 type structType struct {
 	name   string
 	cel    *types.Type
@@ -39,7 +39,7 @@ type field struct {
 	index     []int
 	omitEmpty bool
 	cel       *types.FieldType
-	compute   func(v reflect.Value) any // instead of index: a field that is not in the Go type
+	compute   func(v reflect.Value) any // if set, computes a field that does not exist in the Go type; index is then unused
 }
 
 var (
@@ -61,7 +61,7 @@ func newRegistry() (*registry, error) {
 		tests: map[string]test{}, missed: map[string]*structType{}}, nil
 }
 
-// structOf returns the type of a Go struct, known to CEL from then on.
+// structOf returns the CEL type of a Go struct, registering it on first use.
 func (r *registry) structOf(t reflect.Type) *structType {
 	if known := r.byType[t]; known != nil {
 		return known
@@ -76,7 +76,7 @@ func (r *registry) structOf(t reflect.Type) *structType {
 	return s
 }
 
-// fill makes the fields of a struct type when somebody asks for the first.
+// loadFields builds the field table of a struct type on first use.
 func (r *registry) fill(s *structType) {
 	if s.filled {
 		return
@@ -117,7 +117,7 @@ func (r *registry) addField(s *structType, f *field, t *types.Type) {
 	s.names = append(s.names, f.name)
 }
 
-// get reads a field; one that JSON would leave out is not there.
+// get reads a struct field. It returns a "no such key" error for a field that JSON encoding would omit.
 func (r *registry) get(target any, f *field) (any, error) {
 	obj, ok := target.(*object)
 	if !ok {
@@ -148,7 +148,8 @@ func empty(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// celType is the static type of a Go type. What may be missing may be compared with null.
+// celType returns the static CEL type of a Go type. If mayMiss is true, scalar types are nullable so that they can be
+// compared with null.
 func (r *registry) celType(t reflect.Type, mayMiss bool) *types.Type {
 	if t.Kind() == reflect.Pointer {
 		return r.celType(t.Elem(), true)

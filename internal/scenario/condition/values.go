@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// value makes a CEL value of a Go value. Structs and maps are looked into only when an expression does.
+// value wraps a Go value as a CEL value. The contents of structs and maps are accessed lazily.
 func (r *registry) value(v reflect.Value) ref.Val {
 	switch v.Type() {
 	case metaTime:
@@ -76,7 +76,7 @@ func (r *registry) list(v reflect.Value) ref.Val {
 	return types.NewRefValList(r, items)
 }
 
-// object is a struct as a CEL value.
+// structValue wraps a Go struct as a CEL value.
 type object struct {
 	registry *registry
 	typ      *structType
@@ -146,7 +146,7 @@ func (o *object) Type() ref.Type { return o.typ.cel }
 // Value implements ref.Val.
 func (o *object) Value() any { return o }
 
-// mapping is a Go map with string keys, or any set of named values, as a CEL map in the order of its keys.
+// mapValue is a CEL map with string keys, backed by a Go map or a lookup function. It iterates in sorted key order.
 type mapping struct {
 	registry *registry
 	keys     []string
@@ -161,14 +161,14 @@ func newMapping(r *registry, v reflect.Value) *mapping {
 		}
 		return r.value(item), true
 	}}
-	for _, key := range v.MapKeys() { // any order: sorted below
+	for _, key := range v.MapKeys() { // any order: the keys are sorted below
 		m.keys = append(m.keys, key.String())
 	}
 	slices.Sort(m.keys)
 	return m
 }
 
-// mapOf makes a CEL map of Go values.
+// mapOf wraps a Go map with string keys as a CEL map.
 func mapOf[T any](r *registry, of map[string]T) *mapping {
 	return &mapping{r, slices.Sorted(maps.Keys(of)), func(key string) (ref.Val, bool) {
 		item, ok := of[key]
@@ -245,7 +245,7 @@ func (m *mapping) Type() ref.Type { return types.MapType }
 // Value implements ref.Val.
 func (m *mapping) Value() any { return m }
 
-// write puts a value in words, for the details of verdicts.
+// formatValue formats a CEL value for the details of an expectation result.
 func write(v ref.Val) string {
 	switch v := v.(type) {
 	case types.String:
@@ -278,7 +278,7 @@ func write(v ref.Val) string {
 	return v.Type().TypeName()
 }
 
-// String names the object.
+// String returns the object's name, or its type name if it has none.
 func (o *object) String() string {
 	if v := o.v; v.CanAddr() {
 		if meta, ok := v.Addr().Interface().(metav1.Object); ok {

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// The views are what conditions see of things that are not API objects. The tags are their names in conditions.
+// The view types expose state that is not an API object to conditions. Their JSON tags are the field names used in CEL.
 
 type machineView struct {
 	Name       string            `json:"name"`
@@ -53,21 +53,21 @@ type apiView struct {
 	Ready map[string]bool `json:"ready"`
 }
 
-// TrafficView is what conditions see of a probe.
+// TrafficView holds the probe statistics that conditions can read as traffic["name"].
 type TrafficView struct {
 	OK            int           `json:"ok"`
 	Failed        int           `json:"failed"`
 	Late          int           `json:"late"`
 	Up            bool          `json:"up"`
 	LongestOutage time.Duration `json:"longestOutage"`
-	P50           time.Duration `json:"p50"` // of the requests that succeeded; 0 if none did
+	P50           time.Duration `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
 	P90           time.Duration `json:"p90"`
 	P99           time.Duration `json:"p99"`
 	Max           time.Duration `json:"max"`
-	Why           string        `json:"-"` // the last request that failed did
+	Why           string        `json:"-"` // the reason why the most recent failed request failed
 }
 
-// viewMachines makes a map of all machines in which each is looked at when it is asked for.
+// viewMachines returns a CEL map of all machines. Each machine is inspected only when it is looked up.
 func (o *Observer) viewMachines() *mapping {
 	if o.machines == nil {
 		for _, m := range o.World.Machines() {

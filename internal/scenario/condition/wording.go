@@ -19,7 +19,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// plainTypes are the names of types as people say them.
+// messageReplacer rewrites internal type names and terse phrases in CEL error messages into user-friendly ones.
 var plainTypes = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView", "machine",
 	"ksim.containerView", "container", "ksim.memberView", "member", "ksim.etcdView", "etcd", "ksim.apiView", "api",
 	"ksim.TrafficView", "traffic", " (in container '')", "",
@@ -28,7 +28,8 @@ var plainTypes = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView"
 	"invalid timestamp argument", `not a time, want one as "2026-01-31T12:00:00Z"`,
 	"invalid matches argument", "not a regular expression of RE2")
 
-// translate makes Issues of CEL's. After a mistake of syntax the parser stumbles on, so only the first one is told.
+// convertIssues converts CEL errors to Issues. It stops at the first syntax error, because later errors are usually
+// consequences of it.
 func (l *Language) translate(text string, issues *cel.Issues) []Issue {
 	var list []Issue
 	for _, e := range issues.Errors() {
@@ -48,7 +49,7 @@ func (l *Language) translate(text string, issues *cel.Issues) []Issue {
 	return list
 }
 
-// otherLanguages is how other languages write what CEL writes differently.
+// syntaxHints maps tokens that are common mistakes in CEL, such as "=" or "and", to advice on the correct syntax.
 var otherLanguages = []struct{ written, say string }{
 	{"'='", "= compares nothing; equal is written ==, unequal !="},
 	{"'= '", "= compares nothing; equal is written ==, unequal !="},
@@ -62,7 +63,7 @@ var otherLanguages = []struct{ written, say string }{
 	{"'’'", "these are a word processor's quotation marks; write '"},
 }
 
-// wordedSyntax says what is wrong where the parser stopped.
+// explainSyntaxError rewrites a CEL syntax error as a user-friendly message.
 func wordedSyntax(message string) string {
 	for _, other := range otherLanguages {
 		if strings.Contains(message, other.written) {
@@ -81,7 +82,7 @@ var (
 	index      = regexp.MustCompile(`^\["([^"]*)"\]|^\['([^']*)'\]`)
 )
 
-// wordedTypes says what is possible where types do not fit, and "" where CEL's own message says enough.
+// explainTypeError returns advice for a CEL type error, or "" if CEL's own message is clear enough.
 func wordedTypes(before, after, message string) string {
 	if strings.HasSuffix(message, "does not support field selection") && strings.Contains(message, "'list(") {
 		return "this is a list; .size() counts it, and .exists(x, ...) and .all(x, ...) look at each x of it"
@@ -116,13 +117,13 @@ func wordedTypes(before, after, message string) string {
 	return ""
 }
 
-// functions are what conditions may call, besides the general ones of CEL.
+// customFunctionNames lists the functions that ksim adds to standard CEL.
 var functions = []string{"podsOf", "leaders", "holder", "on", "ready", "running", "terminating", "pending"}
 
 var general = []string{"size", "all", "exists", "exists_one", "map", "filter", "has", "duration", "timestamp",
 	"startsWith", "contains", "matches"}
 
-// suggestion names the nearest name or field for what is not known.
+// suggestion returns a hint to append to an error about an unknown name or field, naming the closest match.
 func (l *Language) suggestion(before, message string) string {
 	if name, ok := between(message, "undefined field '", "'"); ok {
 		if of := l.registry.missed[name]; of != nil {
@@ -158,14 +159,16 @@ func between(s, before, after string) (string, bool) {
 	return inner, ok
 }
 
-// states are the values of fields that hold one of a few words. A comparison with another word is never true.
+// enumFieldValues lists the possible values of enum-like fields. Comparing such a field with any other string is never
+// true.
 var states = map[string][]string{
 	"ready": {"True", "False", "Unknown"},
 	"phase": {"Pending", "Running", "Succeeded", "Failed", "Unknown", "Active", "Terminating", "Available", "Bound",
 		"Released", "Lost"},
 }
 
-// impossibleState finds a comparison of such a field with a word that it never is.
+// findInvalidEnumValue detects a comparison of an enum-like field with a value that it can never have. It returns the
+// literal and an error message, or "" if there is none.
 func impossibleState(call celast.CallExpr) (at celast.Expr, message string) {
 	if name := call.FunctionName(); name != operators.Equals && name != operators.NotEquals {
 		return nil, ""
@@ -184,11 +187,12 @@ func impossibleState(call celast.CallExpr) (at celast.Expr, message string) {
 	return nil, ""
 }
 
-// Saw says in words what there is in place of what a condition wants; "" where its value says it best.
+// DescribeState describes the pods, probes and nodes that a failed condition refers to. It returns "" if it has nothing
+// to add to the condition's value.
 func (o *Observer) Saw(c *Condition) string {
 	var parts []string
 	for _, m := range c.Workloads {
-		if saw := o.sawPods(m.Name); !slices.Contains(parts, saw) { // a condition may name it twice
+		if saw := o.sawPods(m.Name); !slices.Contains(parts, saw) { // a condition may mention the same workload twice
 			parts = append(parts, saw)
 		}
 	}
@@ -208,7 +212,7 @@ func (o *Observer) Saw(c *Condition) string {
 	return strings.Join(parts, "; ")
 }
 
-// sawPods says how many pods a workload has, and what the others than the ready ones are.
+// describePods reports how many of a workload's pods are ready, and the phases of the others.
 func (o *Observer) sawPods(workload string) string {
 	all, ready := 0, 0
 	others := map[string]int{}
@@ -234,7 +238,7 @@ func (o *Observer) sawPods(workload string) string {
 	return text
 }
 
-// sawTraffic says why requests of the probes that a condition names have failed.
+// describeTraffic explains the request failures of each probe that the condition's text mentions.
 func (o *Observer) sawTraffic(text string) []string {
 	var parts []string
 	views := o.Traffic()

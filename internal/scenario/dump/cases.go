@@ -13,8 +13,9 @@ import (
 	"ksim/sim/api"
 )
 
-// Workloads returns the objects that want a fixed number of pods: Deployments, StatefulSets, and the ReplicaSets and
-// ReplicationControllers without an owner. DaemonSets are left out: they want no pod for a node that is gone.
+// Workloads returns the objects that have a fixed replica count: Deployments, StatefulSets, and ReplicaSets and
+// ReplicationControllers without an owner. DaemonSets are excluded because they need no replacement for a lost node's
+// pod.
 func (d *Dump) Workloads() []api.Object {
 	var list []api.Object
 	for _, obj := range d.stored.all {
@@ -30,7 +31,8 @@ func (d *Dump) Workloads() []api.Object {
 	return list
 }
 
-// Replicas returns how many pods a Deployment or a StatefulSet wants, called KIND/NAMESPACE/NAME.
+// Replicas returns the desired replica count of a Deployment or StatefulSet, named as KIND/NAMESPACE/NAME. It returns 1
+// if there is no such workload.
 func (d *Dump) Replicas(name string) int {
 	wanted := func(kind string, obj api.Object, replicas *int32) bool {
 		return name == kind+"/"+api.KeyOf(obj).String() && replicas != nil
@@ -48,7 +50,8 @@ func (d *Dump) Replicas(name string) int {
 	return 1
 }
 
-// DrainFlags are those with which kubectl drain goes as far as budgets allow.
+// DrainFlags returns the kubectl drain flags that evict every pod that PodDisruptionBudgets allow. The result ends in
+// "--timeout=", to which the caller appends a duration.
 func (d *Dump) DrainFlags() string {
 	volumes := "--delete-emptydir-data"
 	if d.release.Minor < 20 {
@@ -57,7 +60,7 @@ func (d *Dump) DrainFlags() string {
 	return " --ignore-daemonsets " + volumes + " --force --timeout="
 }
 
-// Masters lists the machines of the control plane.
+// ControlPlaneNodes returns the control plane nodes, each as "control-plane/NAME".
 func (d *Dump) Masters() []string {
 	var masters []string
 	for _, node := range d.nodes {
@@ -68,7 +71,7 @@ func (d *Dump) Masters() []string {
 	return masters
 }
 
-// Zones lists the zones of the nodes.
+// Zones returns the sorted zones of the nodes, each as "zone/NAME".
 func (d *Dump) Zones() []string {
 	var zones []string
 	for _, node := range d.nodes {
@@ -80,8 +83,8 @@ func (d *Dump) Zones() []string {
 	return zones
 }
 
-// Target returns how fault and kubectl name what a user calls node/a, zone/b or control-plane/c. Several have commas
-// between them.
+// Target converts a comma-separated list of node/NAME, zone/NAME or control-plane/NAME to space-separated arguments for
+// the fault and kubectl commands. It returns an error for an unknown name.
 func (d *Dump) Target(words string) (string, error) {
 	all := slices.Concat(d.Workers(len(d.nodes)), d.Masters(), d.Zones())
 	for _, master := range d.Masters() {

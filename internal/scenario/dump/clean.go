@@ -18,7 +18,7 @@ import (
 	apivalidation "ksim/sim/api/validation"
 )
 
-// clean takes out what belongs to the old machines, and what the new ones make themselves.
+// clean removes state that is specific to the real machines, and objects that the simulated cluster recreates itself.
 func (d *Dump) clean(notes *notes) {
 	d.servers = d.stored.mirrors("kube-apiserver-")
 	d.external = len(d.servers) > 0 && len(d.stored.mirrors("etcd-")) == 0
@@ -45,9 +45,10 @@ func (d *Dump) clean(notes *notes) {
 	}
 }
 
-// damaged fills in the defaults of an object, and reports whether it is a workload or an autoscaler that its controller
-// could not work with: it lacks a required field, or has a wrong selector or metric, or a negative number. Other rules
-// have become stricter over time, so a real cluster may break them. Other kinds do no harm if they are incomplete.
+// isUnusable applies defaults to an object and reports whether it is a workload or autoscaler that its controller could
+// not process, because of a missing required field, an invalid selector or metric, or a negative number. Other
+// validation errors are tolerated, since rules have become stricter over time and real clusters may violate them.
+// Incomplete objects of other kinds are harmless.
 func (d *Dump) damaged(obj api.Object) bool {
 	defaults.Set(obj)
 	resource := api.ResourceOf(obj)
@@ -56,7 +57,7 @@ func (d *Dump) damaged(obj api.Object) bool {
 		return false
 	}
 	for _, e := range api.ValidateStored(resource, obj) {
-		if strings.HasSuffix(e.Detail, "not auto-generated") { // a Job's UID is made up if the dump lacks it
+		if strings.HasSuffix(e.Detail, "not auto-generated") { // a Job whose UID is missing from the dump has a synthetic one, so its labels do not match
 			continue
 		}
 		if e.Detail == apivalidation.TooManyPods {
@@ -73,11 +74,11 @@ func (d *Dump) damaged(obj api.Object) bool {
 	return false
 }
 
-// kubeadmMaps are the ConfigMaps that lead to the machines of the cluster.
+// kubeadmConfigMaps lists the ConfigMaps that refer to the real cluster's machines and so must not be copied.
 var kubeadmMaps = []string{"kubeadm-config", "kubelet-config", "cluster-info", "extension-apiserver-authentication"}
 
-// madeAnew reports whether an object belongs to what runs, and not to what is wanted: locks, heartbeats, events, and
-// the mirrors of static pods.
+// isRegenerated reports whether an object is runtime state that the simulated cluster recreates: Leases, Events,
+// kubeadm's ConfigMaps and mirror pods.
 func madeAnew(obj api.Object, notes *notes) bool {
 	switch resource := api.ResourceOf(obj); resource {
 	case api.Leases, api.Events:
@@ -100,11 +101,13 @@ func madeAnew(obj api.Object, notes *notes) bool {
 	return false
 }
 
-// components are the static pods that every cluster has in some form. OpenShift calls one openshift-kube-scheduler.
+// standardStaticPods lists the static pods that every cluster has in some form. They are matched by suffix, because
+// OpenShift uses names such as openshift-kube-scheduler.
 var components = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy",
 	"cloud-controller-manager"}
 
-// cleanNode leaves of a Node what its administrators wanted; its kubelet reports the rest.
+// cleanNode removes the runtime state of a Node, which its simulated kubelet reports again, and keeps what
+// administrators configured.
 func cleanNode(node *corev1.Node, notes *notes) {
 	node.Spec.PodCIDR, node.Spec.PodCIDRs = "", nil
 	node.Status.VolumesAttached, node.Status.VolumesInUse, node.Status.NodeInfo.BootID = nil, nil, ""
@@ -121,7 +124,8 @@ func cleanNode(node *corev1.Node, notes *notes) {
 	}
 }
 
-// cleanPod has a pod that ran be started anew on its node. One that has ended stays as it is.
+// cleanPod resets the status of a scheduled pod so that it starts again on its node. Terminated pods are left
+// unchanged.
 func (d *Dump) cleanPod(pod *corev1.Pod, notes *notes) {
 	status := &pod.Status
 	if ended(pod) || pod.Spec.NodeName == "" {
@@ -147,17 +151,17 @@ func ended(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
-// cleanSecret leaves the names of a Secret's values, which pods may ask for.
+// cleanSecret erases a Secret's values but keeps its keys, which pods may refer to.
 func cleanSecret(secret *corev1.Secret) {
-	for key := range secret.Data { // any order: each the same
+	for key := range secret.Data { // any order: every value is erased
 		secret.Data[key] = []byte{}
 	}
 	secret.StringData = nil
 	delete(secret.Annotations, corev1.LastAppliedConfigAnnotation)
 }
 
-// keepRevision has the pods of a DaemonSet or StatefulSet count as those of its template, if they were: releases
-// differ in how they hash one, and another hash would replace them all.
+// keepRevision rewrites the revision hash of a DaemonSet's or StatefulSet's up-to-date pods to the hash that ksim
+// computes. Kubernetes releases hash templates differently, and a mismatch would make the controller replace every pod.
 func (d *Dump) keepRevision(owner api.Object) {
 	var hash, was string
 	switch o := owner.(type) {
@@ -189,7 +193,8 @@ func (d *Dump) keepRevision(owner api.Object) {
 	}
 }
 
-// usualRevision returns the revision that most pods of a DaemonSet have: its status does not say which is the newest.
+// mostCommonRevision returns the revision hash that most of an owner's pods have. It is needed because a DaemonSet's
+// status does not name the newest revision.
 func (d *Dump) usualRevision(owner api.Object) string {
 	count, usual := map[string]int{}, ""
 	for _, pod := range d.owned[owner.GetUID()] {

@@ -17,11 +17,13 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// maxAdded is how many nodes can be added: Kubernetes' stated limit for a cluster.
+// maxAddedNodes limits how many nodes can be added to a dump. It is the documented maximum size of a Kubernetes
+// cluster.
 const maxAdded = 5000
 
-// With returns the cluster with more nodes. Each word between commas is NODE[@ZONE][:COUNT]: so many copies of that
-// node, in that zone. The copies are called added-1, added-2 and so on, and run only the pods of DaemonSets.
+// WithAddedNodes returns a copy of the dump with additional nodes. words is a comma-separated list of
+// NODE[@ZONE][:COUNT], each adding COUNT copies of NODE in ZONE. The copies are named added-1, added-2 and so on, and
+// initially run only DaemonSet pods.
 func (d *Dump) With(words string) (*Dump, error) {
 	if words == "" {
 		return d, nil
@@ -53,7 +55,7 @@ func (d *Dump) With(words string) (*Dump, error) {
 	return &more, nil
 }
 
-// readAddition reads NODE[@ZONE][:COUNT].
+// parseAddition parses NODE[@ZONE][:COUNT]. COUNT defaults to 1 and must not exceed most.
 func (d *Dump) readAddition(word string, most int) (original *corev1.Node, zone string, count int, err error) {
 	const want = "want NODE[@ZONE][:COUNT], as worker-1:2"
 	name, number, counted := strings.Cut(strings.TrimPrefix(word, "node/"), ":")
@@ -78,7 +80,7 @@ func (d *Dump) readAddition(word string, most int) (original *corev1.Node, zone 
 	return original, cmp.Or(zone, ZoneOf(original)), count, nil
 }
 
-// put stores an object, in the place of one with its name.
+// put stores an object and its etcd encoding, replacing any object with the same name.
 func (d *Dump) put(obj api.Object) error {
 	d.make(obj)
 	value, err := api.Encode(obj)
@@ -91,13 +93,14 @@ func (d *Dump) put(obj api.Object) error {
 	return err
 }
 
-// ofThisNodeOnly are the keys of labels and taints that a new worker does not have: the role of the control plane, and
-// the marks of a node that is on its way out.
+// nonCopiedKeys lists the label and taint keys that a copied node must not inherit: control plane roles, and markers of
+// a node that is being removed.
 var ofThisNodeOnly = []string{api.LabelControlPlane, "node-role.kubernetes.io/master",
 	"node-role.kubernetes.io/controlplane", corev1.TaintNodeUnschedulable, "ToBeDeletedByClusterAutoscaler",
 	"DeletionCandidateOfClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption"}
 
-// Copy returns a new worker with the size, the labels and the taints of a node, in one of the cluster's zones.
+// CopyNode returns a new worker Node with the capacity, labels and taints of original. zone must be one of the
+// cluster's zones.
 func (d *Dump) Copy(original *corev1.Node, name, zone string) *corev1.Node {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{},
 		CreationTimestamp: original.CreationTimestamp}, Status: *original.Status.DeepCopy()}
@@ -106,7 +109,7 @@ func (d *Dump) Copy(original *corev1.Node, name, zone string) *corev1.Node {
 	if zone != ZoneOf(original) {
 		neighbour = d.nodes[slices.IndexFunc(d.nodes, func(n *corev1.Node) bool { return ZoneOf(n) == zone })]
 	}
-	for key, value := range original.Labels { // any order: into a map
+	for key, value := range original.Labels { // any order: the labels are copied into a map
 		switch {
 		case key == corev1.LabelHostname || value == original.Name && namesNode(key):
 			node.Labels[key] = name
@@ -125,17 +128,18 @@ func (d *Dump) Copy(original *corev1.Node, name, zone string) *corev1.Node {
 	return node
 }
 
-// namesZone reports whether a label says in which zone a node is. Clouds and storage drivers have their own.
+// isZoneLabel reports whether a label key identifies a node's zone. Cloud providers and storage drivers define their
+// own such keys.
 func namesZone(key string) bool {
 	return strings.HasSuffix(key, "/zone") || strings.HasSuffix(key, "/zone-id")
 }
 
-// namesNode reports whether a label may hold the name of its node, as those of drivers for local volumes do.
+// isNodeNameLabel reports whether a label key may hold the node's own name, as the labels of local volume drivers do.
 func namesNode(key string) bool {
 	return strings.HasSuffix(key, "node") || strings.HasSuffix(key, "nodename") || strings.HasSuffix(key, "hostname")
 }
 
-// extendDaemonSets lets the DaemonSets that onItsNodes has tied to a node run on its copies, too.
+// extendDaemonSets lets DaemonSets that pinToCurrentNodes restricted to the original node also run on its copies.
 func (d *Dump) extendDaemonSets(original string, copies []string) error {
 	for _, set := range each[*appsv1.DaemonSet](d.stored) {
 		if !slices.ContainsFunc(RequiredTerms(&set.Spec.Template.Spec), func(t corev1.NodeSelectorTerm) bool {
@@ -149,7 +153,7 @@ func (d *Dump) extendDaemonSets(original string, copies []string) error {
 		for _, name := range copies {
 			required.NodeSelectorTerms = append(required.NodeSelectorTerms, onNode(name))
 		}
-		set.Spec.UpdateStrategy = appsv1.DaemonSetUpdateStrategy{Type: appsv1.OnDeleteDaemonSetStrategyType} // pods stay
+		set.Spec.UpdateStrategy = appsv1.DaemonSetUpdateStrategy{Type: appsv1.OnDeleteDaemonSetStrategyType} // keep existing pods despite the template change
 		if err := d.put(set); err != nil {
 			return err
 		}
@@ -157,7 +161,7 @@ func (d *Dump) extendDaemonSets(original string, copies []string) error {
 	return nil
 }
 
-// RequiredTerms returns the terms of a pod's required node affinity.
+// RequiredNodeAffinity returns the terms of a pod's required node affinity, or nil if it has none.
 func RequiredTerms(pod *corev1.PodSpec) []corev1.NodeSelectorTerm {
 	if a := pod.Affinity; a != nil && a.NodeAffinity != nil {
 		if required := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution; required != nil {

@@ -14,8 +14,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// addCustom keeps the custom resources whose definitions are in the files. They are only data, and own nothing in the
-// copy. Objects of other unknown kinds are left out.
+// addCustomResources keeps the custom resources whose definitions are in the dump. They are stored as plain data and
+// own no objects in the copy. Objects of other unknown kinds are dropped.
 func (d *Dump) addCustom(unknown []*object, noted *notes) error {
 	defined := map[schema.GroupKind]*api.Resource{}
 	for _, u := range each[*unstructured.Unstructured](d.stored) {
@@ -23,7 +23,7 @@ func (d *Dump) addCustom(unknown []*object, noted *notes) error {
 			continue
 		}
 		if definition, _, err := crd.Read(u); err == nil && len(definition.Spec.Versions) > 0 {
-			resource := api.CustomResource(definition, &definition.Spec.Versions[0]) // all versions share their keys
+			resource := api.CustomResource(definition, &definition.Spec.Versions[0]) // any version will do: all versions share the same etcd keys
 			defined[resource.GVK.GroupKind()] = resource
 		}
 	}
@@ -31,7 +31,7 @@ func (d *Dump) addCustom(unknown []*object, noted *notes) error {
 	for _, o := range unknown {
 		kind := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind).GroupKind()
 		resource := defined[kind]
-		if resource == nil && d.snapshot { // a snapshot has the definitions of all its custom resources
+		if resource == nil && d.snapshot { // a snapshot contains the definitions of all its custom resources, so this kind is built in
 			leftOut.add("kinds that ksim does not know in "+d.release.MinorVersion()+" (%s) are left out", kind.String())
 			continue
 		}
@@ -52,14 +52,14 @@ func (d *Dump) addCustom(unknown []*object, noted *notes) error {
 	return nil
 }
 
-// custom is a custom resource, and its key in etcd.
+// customResource is a custom resource object together with its etcd key.
 type custom struct {
 	api.Object
 	key string
 }
 
-// storeCustom encodes the custom resources. They lose the owners that the copy lacks: the garbage collector would
-// delete them.
+// encodeCustomResources encodes the custom resources for etcd. Owner references to missing objects are removed, since
+// the garbage collector would otherwise delete the resources.
 func (d *Dump) storeCustom() error {
 	there := map[types.UID]bool{}
 	for _, obj := range d.objects() {
@@ -83,7 +83,7 @@ func (d *Dump) storeCustom() error {
 	return nil
 }
 
-// objects returns all objects, the custom resources last.
+// objects returns all objects in the dump, with custom resources last.
 func (d *Dump) objects() []api.Object {
 	all := slices.Clone(d.stored.all)
 	for _, c := range d.custom {

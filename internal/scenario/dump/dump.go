@@ -1,14 +1,14 @@
-// Package dump turns the objects of a real cluster, as kubectl get -o yaml prints them or an etcd snapshot holds them,
-// into a cluster that can be simulated: its Nodes become machines, and everything else lies in etcd before the first
-// machine is switched on, as after a backup was restored. So pods keep their names, their owners and their nodes.
+// Package dump turns the objects of a real cluster, from "kubectl get -o yaml" output or an etcd snapshot, into a
+// cluster that can be simulated. Nodes become machines, and all other objects are placed in etcd before the first
+// machine boots, as if a backup had been restored. Pods therefore keep their names, owners and nodes.
 //
-// It leaves out what only the real cluster knows: what its containers do, how busy they are, what its operators and
-// webhooks decide. NotModelled says so, with what it means for the answer.
+// The copy cannot reproduce what containers do, how busy they are, or what operators and webhooks decide.
+// Dump.NotModelled lists these gaps and how they affect the results.
 //
-// What always holds: the same files give the same cluster; no value of a Secret is kept; an object that others need and
-// that the files lack is made up, and NotModelled says so where it matters.
+// The same files always yield the same cluster, and Secret values are never kept. Objects that others depend on but
+// that the files lack are synthesized, with a note in NotModelled where that matters.
 //
-// It is driven by one call. Start reading at Read, then machines.go and missing.go.
+// Start reading at Read, then machines.go and missing.go.
 package dump
 
 import (
@@ -26,43 +26,43 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Dump is the state of a cluster. It never changes, and runs that go on side by side may share it.
+// Dump is the state of a real cluster, prepared for simulation. It is immutable and may be shared by concurrent runs.
 type Dump struct {
 	Files       []File
-	Objects     int      // that the files hold
-	Pods        int      // of these
-	NotModelled []string // what the simulated cluster does not do as the real one, and what hangs on it
-	LeftOut     []string // objects that could not be copied; NotModelled says that, too
-	// Webhooks is a List of the webhook configurations, nil if there are none. They are to be created when the pods run:
-	// the real cluster did not have to start with its webhooks down.
+	Objects     int      // number of objects in the files
+	Pods        int      // number of pods in the files
+	NotModelled []string // notes on how the simulated cluster differs from the real one, and what that affects
+	LeftOut     []string // notes on objects that could not be copied; they also appear in NotModelled
+	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
+	// the pods are running, because the real cluster never had to start while its webhooks were down.
 	Webhooks []byte
 
 	release  *api.Release
-	shift    time.Duration // by which all times are moved
-	snapshot bool          // one of the files is an etcd snapshot
-	managed  bool          // the files have no Node of a control plane
-	external bool          // etcd runs on machines that are no Nodes
+	shift    time.Duration // offset added to every timestamp in the objects
+	snapshot bool          // true if one of the files is an etcd snapshot
+	managed  bool          // true if the files contain no control plane Node
+	external bool          // true if etcd runs on machines that are not Nodes
 	nodes    []*corev1.Node
-	servers  []string // nodes with a static pod of the API server
+	servers  []string // nodes that run kube-apiserver as a static pod
 	stored   *store
 	custom   []custom
-	owned    map[types.UID][]*corev1.Pod // by their controllers; none that has ended
-	ready    map[string]bool             // pods that were Ready, as NAMESPACE/NAME
+	owned    map[types.UID][]*corev1.Pod // non-terminated pods, keyed by their controller's UID
+	ready    map[string]bool             // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
 	restored *spec.Restored
 }
 
 // WasReady reports whether a pod was Ready in the real cluster.
 func (d *Dump) WasReady(pod *corev1.Pod) bool { return d.ready[pod.Namespace+"/"+pod.Name] }
 
-// Options say how to read a dump.
+// Options configures how Read loads a dump.
 type Options struct {
-	Release string    // of Kubernetes; "": that of the nodes
-	Latest  time.Time // no object is made after that; zero: the newest is made when a simulation begins
-	// Each calls do for every number below n, side by side where that is possible. nil: one after the other.
+	Release string    // the Kubernetes release; empty means the release of the nodes
+	Latest  time.Time // upper bound on creation timestamps; if zero, the newest object is dated to the start of the simulation
+	// Each calls do for every index below n, possibly in parallel. If Each is nil, the calls are sequential.
 	Each func(n int, do func(i int))
 }
 
-// Read reads the state of a cluster. Errors: a *source.Problems with what cannot be read.
+// Read loads the state of a cluster from files. Syntax errors are returned as a *source.Problems.
 func Read(files []File, o Options) (*Dump, error) {
 	if o.Each == nil {
 		o.Each = func(n int, do func(i int)) {
@@ -99,7 +99,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	return d, d.store(o.Each)
 }
 
-// decode makes objects of what the files hold, with all times moved.
+// decode converts the raw objects to API objects and shifts all their timestamps.
 func (d *Dump) decode(found []object, notes *notes, o *Options) error {
 	if latest := newest(found); !latest.IsZero() && o.Latest.IsZero() {
 		d.shift = sim.New(0).Wall(0).Sub(latest)
@@ -127,21 +127,21 @@ func (d *Dump) decode(found []object, notes *notes, o *Options) error {
 	return d.addCustom(unknown, notes)
 }
 
-// newest returns when the last of the objects was made; zero: none of them says.
+// newestCreationTime returns the latest creationTimestamp among the objects, or the zero time if none has one.
 func newest(found []object) time.Time {
 	latest := ""
 	for i := range found {
-		latest = max(latest, found[i].Metadata.CreationTimestamp) // of one format and zone
+		latest = max(latest, found[i].Metadata.CreationTimestamp) // timestamps share one format and time zone, so they compare correctly as strings
 	}
 	at, _ := time.Parse(time.RFC3339, latest)
 	return at
 }
 
-// decodeOne returns nil for an object of a kind that the release does not know.
+// decodeOne decodes a single object. It returns nil if the Kubernetes release does not serve the object's kind.
 func (d *Dump) decodeOne(o *object) (api.Object, error) {
 	gvk := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind)
 	raw := moved(o.raw, d.shift)
-	if resource := api.ResourceByGVK(gvk); resource != nil && d.release.Serves(resource) { // in the stored version
+	if resource := api.ResourceByGVK(gvk); resource != nil && d.release.Serves(resource) { // the object is already in the version that ksim stores
 		obj := resource.New()
 		return obj, kjson.UnmarshalCaseSensitivePreserveInts(raw, obj)
 	}
@@ -165,7 +165,8 @@ func (d *Dump) decodeOne(o *object) (api.Object, error) {
 	return read.Object, nil
 }
 
-// moved returns a text with all its times, as "2026-11-22T11:36:20Z", moved by d. The text itself is kept.
+// shiftTimestamps returns raw with d added to every quoted timestamp of the form "2026-11-22T11:36:20Z". It does not
+// modify raw.
 func moved(raw []byte, d time.Duration) []byte {
 	const layout = `"2006-01-02T15:04:05Z"`
 	if d == 0 {
@@ -184,7 +185,7 @@ func moved(raw []byte, d time.Duration) []byte {
 	return text
 }
 
-// store encodes all objects as they lie in etcd.
+// encodeForEtcd encodes all objects as etcd keys and values.
 func (d *Dump) store(each func(int, func(int))) error {
 	d.restored = &spec.Restored{Keys: make([]spec.Key, len(d.stored.all)), Nodes: map[string]*corev1.NodeStatus{}}
 	errs := make([]error, len(d.stored.all))

@@ -16,8 +16,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// part of what kubectl get nodes,pods prints, and no more: a pod that needs a Secret, a ConfigMap, a claim and a
-// PriorityClass, and whose ReplicaSet and Deployment are not there.
+// nodesAndPods is an excerpt of "kubectl get nodes,pods" output. Its pod needs a Secret, a ConfigMap, a
+// PersistentVolumeClaim, a PriorityClass, a ReplicaSet and a Deployment, all of which are missing.
 const nodesAndPods = `apiVersion: v1
 items:
 - apiVersion: v1
@@ -66,8 +66,8 @@ func read(t *testing.T, texts ...string) *Dump {
 	return d
 }
 
-// TestWhatOthersNeedIsMadeUp: most people print some kinds only. Without the rest the garbage collector would delete
-// the pods, and no replacement could be made or start.
+// TestMissingDependenciesAreSynthesized covers dumps that contain only some kinds. Without the missing objects, the
+// garbage collector would delete the pods and replacements could not start.
 func TestWhatOthersNeedIsMadeUp(t *testing.T) {
 	d := read(t, nodesAndPods)
 	set := d.stored.find(api.ReplicaSets, "shop", "web-5d8c").(*appsv1.ReplicaSet)
@@ -84,8 +84,8 @@ func TestWhatOthersNeedIsMadeUp(t *testing.T) {
 	assert.Equal(t, []api.Object{set}, d.Workloads())
 }
 
-// TestDeploymentKeepsItsPods: where only the ReplicaSet is missing, it is made as its Deployment wants it, and so the
-// Deployment makes no new one.
+// TestDeploymentKeepsItsPods checks that a missing ReplicaSet is synthesized to match its Deployment, so that the
+// Deployment does not start a rollout.
 func TestDeploymentKeepsItsPods(t *testing.T) {
 	d := read(t, nodesAndPods, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop, uid: d1},
   spec: {replicas: 1, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}},
@@ -99,7 +99,7 @@ func TestDeploymentKeepsItsPods(t *testing.T) {
 	assert.Equal(t, []api.Object{deployment}, d.Workloads())
 }
 
-// TestNodesThatOnlyPodsNameAreThere: large enough for their pods.
+// TestMissingNodesAreInferredFromPods checks that an inferred node is large enough for its pods.
 func TestNodesThatOnlyPodsNameAreThere(t *testing.T) {
 	d := read(t, `{apiVersion: v1, kind: Pod, metadata: {name: a, labels: {topology.kubernetes.io/zone: b}}, spec: {
   nodeName: m, containers: [{name: a, image: a, resources: {requests: {cpu: "6", memory: 1Gi}}}]}}`)
@@ -110,10 +110,11 @@ func TestNodesThatOnlyPodsNameAreThere(t *testing.T) {
 	assert.Equal(t, "16Gi", s.Restored.Nodes["m"].Allocatable.Memory().String())
 }
 
-// TestNodesWithMostToLoseComeFirst: c has the only pod of its workload, a and b have half of theirs.
+// TestWorkersPrefersMostCriticalNodes expects node c, which runs an entire workload, to rank above a and b, which each
+// run half of one.
 func TestNodesWithMostToLoseComeFirst(t *testing.T) {
 	var pods []string
-	for name, set := range map[string]string{"a": "half", "b": "half", "c": "whole"} { // any order: the nodes are compared
+	for name, set := range map[string]string{"a": "half", "b": "half", "c": "whole"} { // any order: the pods are sorted below
 		pods = append(pods, strings.NewReplacer("NAME", name, "SET", set).Replace(`{apiVersion: v1, kind: Pod,
   metadata: {name: NAME, labels: {app: SET}, ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: SET,
     uid: SET, controller: true}]},
@@ -123,7 +124,7 @@ func TestNodesWithMostToLoseComeFirst(t *testing.T) {
 	assert.Equal(t, []string{"node/c"}, read(t, strings.Join(pods, "\n---\n")).Workers(1))
 }
 
-// TestNodesBecomeMachines: with their zones, what pods can have of them, and the taints that somebody wanted.
+// TestNodesBecomeMachines checks that machines keep their Nodes' zones, allocatable resources and user-defined taints.
 func TestNodesBecomeMachines(t *testing.T) {
 	d := read(t, nodesAndPods)
 	s := &spec.Cluster{}
@@ -144,7 +145,7 @@ func TestNodesBecomeMachines(t *testing.T) {
 	}
 }
 
-// TestNoSecretIsKept: only the names of its values, which pods ask for.
+// TestSecretValuesAreErased checks that only a Secret's keys are kept, since pods refer to them.
 func TestNoSecretIsKept(t *testing.T) {
 	d := read(t, nodesAndPods, `{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop, annotations:
   {kubectl.kubernetes.io/last-applied-configuration: '{"data":{"password":"aHVudGVyMg=="}}'}},
@@ -158,7 +159,8 @@ func TestNoSecretIsKept(t *testing.T) {
 	assert.True(t, found)
 }
 
-// TestFormsOfADump: the same objects as documents, as JSON, and with other indentation.
+// TestReadAcceptsAllDumpFormats reads the same objects as YAML documents, as JSON, and as Lists with different
+// indentation.
 func TestFormsOfADump(t *testing.T) {
 	const a = `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"a"}}`
 	b := strings.Replace(a, `"a"`, `"b"`, 1)
@@ -184,8 +186,8 @@ Cluster info dumped to standard output
 	}
 }
 
-// TestFolder: a support bundle holds much beside objects, and manifests that nobody may have applied. A file that is
-// broken does not hide the others.
+// TestFolder checks that unrelated files and unapplied manifests in a support bundle are ignored, and that a broken
+// file does not prevent reading the others.
 func TestFolder(t *testing.T) {
 	f := &Folder{}
 	for name, text := range map[string]string{
@@ -209,7 +211,7 @@ func TestFolder(t *testing.T) {
 	assert.False(t, f.Wants("a/logs.txt"))
 }
 
-// TestBadDumpIsTold: with the line of the whole file.
+// TestInvalidDumpReportsError checks that errors name the file and use line numbers relative to the whole file.
 func TestBadDumpIsTold(t *testing.T) {
 	for text, want := range map[string]string{
 		"kind: Node\nmetadata: {name: a}\n": "cluster.yaml:1:1: want Kubernetes objects",

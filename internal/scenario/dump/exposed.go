@@ -10,8 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// Workers lists the nodes outside the control plane. Of more than most it lists those whose pods are the largest part
-// of their workloads, or that a budget holds: there is most to lose.
+// Workers returns the worker nodes, each as "node/NAME". If there are more than most, it returns those whose loss
+// matters most: nodes that host a large fraction of a workload, or pods that a PodDisruptionBudget protects from
+// eviction.
 func (d *Dump) Workers(most int) []string {
 	var nodes []string
 	for _, node := range d.nodes {
@@ -35,10 +36,11 @@ func (d *Dump) Workers(most int) []string {
 	return nodes[:most]
 }
 
-// replicated returns the pods of each workload that can place them anywhere, in the order of their names.
+// podsByWorkload returns the pods of each workload, except DaemonSets and Jobs. The groups are sorted by namespace and
+// pod name.
 func (d *Dump) replicated() [][]*corev1.Pod {
 	var all [][]*corev1.Pod
-	for _, pods := range d.owned { // any order: sorted below
+	for _, pods := range d.owned { // any order: the result is sorted below
 		if owner := metav1.GetControllerOfNoCopy(pods[0]); owner != nil && owner.Kind != "DaemonSet" && owner.Kind != "Job" {
 			all = append(all, pods)
 		}
@@ -49,7 +51,7 @@ func (d *Dump) replicated() [][]*corev1.Pod {
 	return all
 }
 
-// held returns the pods that no drain may evict now.
+// unevictablePods returns the pods whose PodDisruptionBudget currently allows no disruption.
 func (d *Dump) held() []*corev1.Pod {
 	full := map[string][]labels.Selector{}
 	for _, budget := range each[*policyv1.PodDisruptionBudget](d.stored) {
@@ -68,8 +70,8 @@ func (d *Dump) held() []*corev1.Pod {
 	return pods
 }
 
-// Pairs lists the pairs of nodes that hold all pods of a workload between them, as node/a,node/b, and that no single
-// loss would tell of: neither has them all.
+// CriticalNodePairs returns the pairs of workers, as "node/a,node/b", that together host all pods of a workload. Losing
+// only one node of a pair would not reveal this risk.
 func (d *Dump) Pairs() []string {
 	masters := map[string]bool{}
 	for _, node := range d.nodes {

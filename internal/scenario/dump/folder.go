@@ -7,32 +7,34 @@ import (
 	"slices"
 )
 
-// fileBegins is the line before each file of a Folder, with the file's name.
+// fileHeaderPrefix starts the line that precedes each file in a Folder's text. The file's name follows it.
 const fileBegins = "--- # Source: "
 
-// Folder joins the files of a folder or an archive to one text that can be read as a File: what kubectl cluster-info
-// dump --output-directory, a must-gather or a support bundle leaves behind.
+// Folder concatenates the files of a directory or archive into one text that can be read as a File. It handles the
+// output of "kubectl cluster-info dump --output-directory", must-gather and support bundles.
 type Folder struct{ text bytes.Buffer }
 
-// ofCluster matches what only files of a real cluster have: Nodes, and pods with an address.
+// clusterStatePattern matches content that only a dump of a real cluster has: Nodes, and pods with an IP address.
 var ofCluster = regexp.MustCompile(
 	`(?m)["']?kind["']?\s*:\s*["']?Node(List)?["']?\s*([,}]|$)|["']?podIP["']?\s*:\s*["']?\d`)
 
-// stored matches what only an object that an API server has stored has.
+// uidPattern matches the uid field, which only objects stored by an API server have.
 var stored = regexp.MustCompile(`(?m)^\s*["']?uid["']?\s*:`)
 
-// IsState reports whether a file holds the state of a cluster: its nodes, where its pods run, or all of its etcd.
+// IsClusterState reports whether data describes the state of a cluster: it contains Nodes or running pods, or is an
+// etcd snapshot.
 func IsState(data []byte) bool { return IsSnapshot(data) || ofCluster.Match(data) }
 
-// IsStored reports whether an API server has printed the objects of a file. Others are manifests.
+// IsFromAPIServer reports whether the objects in data were read from an API server, as opposed to being handwritten
+// manifests.
 func IsStored(data []byte) bool { return IsState(data) || stored.Match(data) }
 
-// Wants reports whether a file of this name can hold objects.
+// Accepts reports whether a file name has an extension that may hold Kubernetes objects.
 func (f *Folder) Wants(name string) bool {
 	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name))
 }
 
-// Add adds a file, unless it holds no objects of a cluster.
+// Add appends a file to the folder's text, unless the file contains no objects from an API server.
 func (f *Folder) Add(name string, data []byte) {
 	if !IsStored(data) {
 		return
@@ -42,7 +44,7 @@ func (f *Folder) Add(name string, data []byte) {
 	f.text.WriteString("\n")
 }
 
-// Text returns all files; it is empty if none holds objects.
+// Text returns the concatenated files. It is empty if no file contained objects.
 func (f *Folder) Text() []byte { return f.text.Bytes() }
 
 var (
@@ -50,7 +52,8 @@ var (
 	logsEnd   = []byte("\n==== END logs for container ")
 )
 
-// withoutLogs empties the lines that kubectl cluster-info dump prints between the objects, and after them.
+// withoutLogs blanks out the container logs and the trailer that "kubectl cluster-info dump" prints around the objects.
+// Line numbers are preserved.
 func withoutLogs(data []byte) []byte {
 	if at := bytes.LastIndex(data, []byte("\nCluster info dumped to ")); at >= 0 {
 		data = data[:at+1]

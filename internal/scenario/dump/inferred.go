@@ -10,13 +10,13 @@ import (
 	"ksim/sim/api"
 )
 
-// usual is what a node has of which only the name is known, as the machines of any simulated cluster.
-var usual = map[corev1.ResourceName]resource.Quantity{ // never changed
+// defaultNodeCapacity is the capacity of a node that is known only by name. It matches ksim's default machine size.
+var usual = map[corev1.ResourceName]resource.Quantity{ // read-only
 	corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("16Gi"),
 	corev1.ResourcePods: resource.MustParse("110"),
 }
 
-// inferNodes makes the nodes that pods name and the files lack.
+// inferNodes synthesizes the Nodes that pods refer to but that are missing from the files.
 func (d *Dump) inferNodes(notes *notes) {
 	pods := each[*corev1.Pod](d.stored)
 	if len(pods) == 0 && len(d.Workloads()) > 0 {
@@ -49,13 +49,13 @@ func (d *Dump) inferNodes(notes *notes) {
 		}
 		wants(node, corev1.ResourcePods, *resource.NewQuantity(1, resource.DecimalSI))
 		for i := range pod.Spec.Containers {
-			for name, wanted := range pod.Spec.Containers[i].Resources.Requests { // any order: each is summed up alone
+			for name, wanted := range pod.Spec.Containers[i].Resources.Requests { // any order: each resource is summed independently
 				wants(node, name, wanted)
 			}
 		}
 	}
-	for _, node := range inferred { // any order: each alone
-		for name, least := range usual { // any order: each alone
+	for _, node := range inferred { // any order: each node is updated independently
+		for name, least := range usual { // any order: each resource is updated independently
 			if has := node.Status.Allocatable[name]; has.Cmp(least) < 0 {
 				node.Status.Allocatable[name] = least.DeepCopy()
 			}
@@ -64,22 +64,22 @@ func (d *Dump) inferNodes(notes *notes) {
 	}
 }
 
-// wants adds what a pod needs to what a node has.
+// addAllocatable increases a node's allocatable amount of a resource by the given quantity.
 func wants(node *corev1.Node, name corev1.ResourceName, quantity resource.Quantity) {
 	sum := node.Status.Allocatable[name]
 	sum.Add(quantity)
 	node.Status.Allocatable[name] = sum
 }
 
-// fit gives a node the labels, and leaves it without the taints, that would keep a pod away that ran there.
+// adaptNodeToPod adds the labels and removes the taints needed for an inferred node to admit a pod that ran on it.
 func fit(node *corev1.Node, pod *corev1.Pod) {
-	if zone := pod.Labels[corev1.LabelTopologyZone]; zone != "" { // since v1.35
+	if zone := pod.Labels[corev1.LabelTopologyZone]; zone != "" { // pods carry their node's zone label since v1.35
 		node.Labels[corev1.LabelTopologyZone] = zone
 	}
 	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		return api.Tolerating(pod.Spec.Tolerations, &t) == nil
 	})
-	for key, value := range pod.Spec.NodeSelector { // any order: into a map
+	for key, value := range pod.Spec.NodeSelector { // any order: the labels are copied into a map
 		node.Labels[key] = value
 	}
 	if api.MatchesNode(&pod.Spec, node) {

@@ -14,7 +14,7 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// podOf is a pod of an owner that is not in the files.
+// podYAML returns the YAML of a pod whose owner is not in the dump.
 func podOf(kind, owner, name, spec string) string {
 	return `{apiVersion: v1, kind: Pod, metadata: {name: ` + name + `, namespace: shop, uid: ` + name + `,
   labels: {app: ` + owner + `, controller-revision-hash: old}, ownerReferences: [{apiVersion: v1, kind: ` + kind + `,
@@ -22,7 +22,8 @@ func podOf(kind, owner, name, spec string) string {
   status: {phase: Running}}`
 }
 
-// TestOwnersAreMadeUp: a pod without its owner would not be replaced when its node is lost.
+// TestMissingOwnersAreSynthesized checks that pods get their owners back. A pod without an owner would not be replaced
+// when its node is lost.
 func TestOwnersAreMadeUp(t *testing.T) {
 	d := read(t, podOf("StatefulSet", "db", "db-1", `nodeName: m,
     volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-1}}]`),
@@ -43,8 +44,8 @@ func TestOwnersAreMadeUp(t *testing.T) {
 	assert.Empty(t, queue.OwnerReferences, "the garbage collector would delete it")
 }
 
-// TestPodsThatHaveEndedAreNotReplaced: OpenShift leaves the pod that rolled a ReplicationController out, with labels of
-// its own. An owner with what they have in common would select nothing, and make pods for ever.
+// TestTerminatedPodsAreNotReplaced covers OpenShift, which keeps the finished deployer pod of a ReplicationController.
+// That pod has different labels, so an owner built from the common labels would select nothing and create pods forever.
 func TestPodsThatHaveEndedAreNotReplaced(t *testing.T) {
 	over := strings.Replace(podOf("ReplicationController", "web", "web-deploy", "nodeName: m"), "Running", "Succeeded", 1)
 	over = strings.Replace(over, "app: web", "deployer: web", 1)
@@ -55,7 +56,8 @@ func TestPodsThatHaveEndedAreNotReplaced(t *testing.T) {
 	assert.Nil(t, read(t, over).stored.find(api.ReplicationControllers, "shop", "web"))
 }
 
-// TestInferredNodeTakesItsPods: the kubelet refuses pods that do not belong on its node.
+// TestInferredNodeAdmitsItsPods checks the labels and pod capacity of an inferred node, since the kubelet rejects pods
+// that do not match their node.
 func TestInferredNodeTakesItsPods(t *testing.T) {
 	d := read(t, podOf("ReplicaSet", "a", "a-x", `nodeName: m, nodeSelector: {disk: ssd}`),
 		podOf("ReplicaSet", "b", "b-x", `nodeName: m, affinity: {nodeAffinity:
@@ -76,7 +78,8 @@ func TestInferredNodeTakesItsPods(t *testing.T) {
 	assert.EqualValues(t, 120, s.Restored.Nodes["m"].Allocatable.Pods().Value())
 }
 
-// TestClaimOfSeveralNodesIsShared: otherwise the volume would be at the first of them only.
+// TestClaimOfSeveralNodesIsShared checks that a claim mounted on several nodes becomes ReadWriteMany. Otherwise its
+// volume would attach only to the first node.
 func TestClaimOfSeveralNodesIsShared(t *testing.T) {
 	const volume = `volumes: [{name: a, persistentVolumeClaim: {claimName: files}}], nodeName: `
 	one := read(t, podOf("ReplicaSet", "a", "a-x", volume+"m"), podOf("ReplicaSet", "a", "a-y", volume+"m"))
@@ -88,7 +91,8 @@ func TestClaimOfSeveralNodesIsShared(t *testing.T) {
 	}
 }
 
-// TestReleaseFollowsFromTheObjects: without Nodes nothing else says that Deployments were in another group once.
+// TestReleaseIsInferredFromAPIVersions covers a dump without Nodes, where only a Deployment's old API group reveals the
+// Kubernetes release.
 func TestReleaseFollowsFromTheObjects(t *testing.T) {
 	d := read(t, podOf("ReplicaSet", "a", "a-x", "nodeName: m"),
 		`{apiVersion: extensions/v1beta1, kind: Deployment, metadata: {name: a, namespace: shop}, spec: {replicas: 1,

@@ -15,7 +15,7 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// releaseOf returns the release of Kubernetes that the newest kubelet has, or the one that is asked for.
+// detectRelease returns the requested Kubernetes release or, if wanted is empty, the release of the newest kubelet.
 func releaseOf(found []object, wanted string, notes *notes) (*api.Release, error) {
 	if wanted != "" {
 		return api.ParseRelease(wanted)
@@ -27,7 +27,7 @@ func releaseOf(found []object, wanted string, notes *notes) (*api.Release, error
 		}
 		var node corev1.Node
 		if err := json.Unmarshal(found[i].raw, &node); err != nil {
-			continue // it is told when the object is made
+			continue // the error is reported when the object is decoded
 		}
 		minor := 0
 		if _, err := fmt.Sscanf(node.Status.NodeInfo.KubeletVersion, "v1.%d", &minor); err == nil {
@@ -48,7 +48,8 @@ func releaseOf(found []object, wanted string, notes *notes) (*api.Release, error
 	return api.ReleaseOf(known), nil
 }
 
-// fitting returns the newest release up to the default one that serves most of the objects.
+// bestFittingMinor returns the newest minor release, up to ksim's default, that serves the most kinds found in the
+// files.
 func fitting(found []object) int {
 	kinds := map[schema.GroupVersionKind]bool{}
 	for i := range found {
@@ -57,7 +58,7 @@ func fitting(found []object) int {
 	best, most := 0, -1
 	for minor := api.DefaultMinor; minor >= api.OldestMinor; minor-- {
 		served := 0
-		for kind := range kinds { // any order: they are counted
+		for kind := range kinds { // any order: the kinds are only counted
 			if api.ReleaseOf(minor).Mapping(kind) != nil {
 				served++
 			}
@@ -69,7 +70,7 @@ func fitting(found []object) int {
 	return best
 }
 
-// findMachines takes the Nodes as machines. A node that only pods name is there, too.
+// findMachines collects the Nodes that become machines, including nodes that only pods refer to.
 func (d *Dump) findMachines(notes *notes) {
 	d.nodes = each[*corev1.Node](d.stored)
 	d.inferNodes(notes)
@@ -83,7 +84,7 @@ func (d *Dump) findMachines(notes *notes) {
 	}
 }
 
-// isMaster reports whether a control plane runs on a node.
+// isControlPlane reports whether a node has a control plane role label.
 func isMaster(node *corev1.Node) bool {
 	for _, role := range []string{"control-plane", "master", "controlplane"} {
 		if _, ok := node.Labels["node-role.kubernetes.io/"+role]; ok {
@@ -93,7 +94,7 @@ func isMaster(node *corev1.Node) bool {
 	return false
 }
 
-// ZoneOf returns the zone of a node, "" if it has none.
+// ZoneOf returns a node's zone, or "" if it has no zone label.
 func ZoneOf(node *corev1.Node) string {
 	if zone := node.Labels[corev1.LabelTopologyZone]; zone != "" {
 		return zone
@@ -101,22 +102,24 @@ func ZoneOf(node *corev1.Node) string {
 	return node.Labels[corev1.LabelFailureDomainBetaZone]
 }
 
-// maxMasters is how many members of etcd a simulated cluster has at most.
+// maxControlPlanes is the maximum number of control plane nodes, and so of etcd members, in a simulated cluster.
 const maxMasters = 9
 
-// Check reports whether a cluster can be made of the files, as Fill does.
+// Check returns the error that Fill would return, if any.
 func (d *Dump) Check() error { return d.Fill(&spec.Cluster{}) }
 
-// Nodes returns how many nodes there are.
+// NumNodes returns the number of nodes in the dump.
 func (d *Dump) Nodes() int { return len(d.nodes) }
 
-// NeedsMachines reports whether the files are an etcd snapshot without Nodes. Any machines can have that state.
+// NeedsMachines reports whether the dump is an etcd snapshot without Nodes, in which case the scenario must define the
+// machines.
 func (d *Dump) NeedsMachines() bool { return d.snapshot && len(d.nodes) == 0 }
 
-// FillState says what the cluster's etcd holds, and which release it runs.
+// FillState sets the Kubernetes release and the initial etcd contents in a cluster spec.
 func (d *Dump) FillState(s *spec.Cluster) { s.Kubernetes, s.Restored = d.release.Name(), d.restored }
 
-// Fill says what the cluster is made of. Errors: it has no machines, or more than can be simulated.
+// Fill sets the machines, topology and initial state in a cluster spec. It returns an error if the dump has no nodes,
+// too many control plane nodes, or a node with a reserved name.
 func (d *Dump) Fill(s *spec.Cluster) error {
 	if d.NeedsMachines() {
 		return errors.New("the etcd snapshot has no Nodes, and no pod that has one")
@@ -141,7 +144,7 @@ func (d *Dump) Fill(s *spec.Cluster) error {
 	}
 	if d.managed {
 		s.Install = spec.Systemd
-		if d.Webhooks != nil { // the provider's machines have no kube-proxy
+		if d.Webhooks != nil { // managed control plane machines have no kube-proxy, so route webhook calls directly to endpoints
 			flags := map[string][]spec.Flag{}
 			maps.Copy(flags, s.Flags)
 			flags["kube-apiserver"] = append(slices.Clone(flags["kube-apiserver"]),
@@ -165,5 +168,5 @@ func (d *Dump) Fill(s *spec.Cluster) error {
 	return nil
 }
 
-// Managed reports whether the control plane is not part of the files.
+// Managed reports whether the dump has no control plane nodes, as with a managed Kubernetes service.
 func (d *Dump) Managed() bool { return d.managed }

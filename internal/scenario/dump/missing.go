@@ -14,7 +14,8 @@ import (
 	"ksim/sim/api"
 )
 
-// complete makes up what other objects need and the files lack: most people print only some kinds.
+// synthesizeMissing creates the objects that others depend on but that the files lack, since most users dump only some
+// kinds.
 func (d *Dump) complete(notes *notes) {
 	d.completeOwners(notes)
 	for _, pod := range slices.Concat(each[*corev1.Pod](d.stored), d.templates()) {
@@ -39,7 +40,7 @@ func (d *Dump) complete(notes *notes) {
 	}
 }
 
-// hostPaths returns what pods expect to find on their nodes.
+// hostPaths returns the typed hostPath volumes that pods expect to exist on their nodes.
 func (d *Dump) hostPaths() (all []*corev1.HostPathVolumeSource) {
 	known := map[string]bool{}
 	for _, pod := range slices.Concat(each[*corev1.Pod](d.stored), d.templates()) {
@@ -53,7 +54,7 @@ func (d *Dump) hostPaths() (all []*corev1.HostPathVolumeSource) {
 	return all
 }
 
-// templates returns the pods that workloads would make now.
+// templatePods returns one pod for each workload, built from the workload's pod template.
 func (d *Dump) templates() []*corev1.Pod {
 	var pods []*corev1.Pod
 	made := func(owner api.Object, template *corev1.PodTemplateSpec) {
@@ -79,20 +80,20 @@ func (d *Dump) templates() []*corev1.Pod {
 	return pods
 }
 
-// make puts in an object that the files lack.
+// addSynthesized stores an object that was not in the files, assigning it a UID if needed.
 func (d *Dump) make(obj api.Object) {
 	identify(obj)
 	d.stored.add(obj)
 }
 
-// identify gives an object a UID, if it has none.
+// ensureUID gives an object a deterministic UID if it has none.
 func identify(obj api.Object) {
 	if obj.GetUID() == "" {
 		obj.SetUID(types.UID("made-up:" + api.ResourceOf(obj).Key(obj.GetNamespace(), obj.GetName())))
 	}
 }
 
-// completePriority makes the PriorityClass of a pod, without which no replacement could be made.
+// ensurePriorityClass creates a pod's PriorityClass if it is missing. Without it, replacement pods would be rejected.
 func (d *Dump) completePriority(pod *corev1.Pod, notes *notes) {
 	name := pod.Spec.PriorityClassName
 	if name == "" || strings.HasPrefix(name, "system-") || d.stored.find(api.PriorityClasses, "", name) != nil {
@@ -109,7 +110,7 @@ func (d *Dump) completePriority(pod *corev1.Pod, notes *notes) {
 	d.make(class)
 }
 
-// completeVolumes makes the ConfigMaps, Secrets and claims that a pod mounts.
+// ensureVolumeSources creates any missing ConfigMaps, Secrets and PersistentVolumeClaims that a pod mounts.
 func (d *Dump) completeVolumes(pod *corev1.Pod, notes *notes) {
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
@@ -143,7 +144,7 @@ func keysOf(items []corev1.KeyToPath) []string {
 	return keys
 }
 
-// completeEnvironment makes the ConfigMaps and Secrets that variables come from.
+// ensureEnvSources creates any missing ConfigMaps and Secrets that a pod's environment variables refer to.
 func (d *Dump) completeEnvironment(pod *corev1.Pod) {
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range list {
@@ -166,10 +167,10 @@ func (d *Dump) completeEnvironment(pod *corev1.Pod) {
 	}
 }
 
-// madeUp marks an object that the files lack.
+// synthesizedAnnotation marks an object that was created because the files lack it.
 const madeUp = "dump.ksim.dev/not-in-the-files"
 
-// completeMap makes a ConfigMap with empty values, unless the files have it.
+// ensureConfigMap creates a ConfigMap with the given keys and empty values, unless the files contain it.
 func (d *Dump) completeMap(pod *corev1.Pod, name string, keys []string) {
 	is, _ := d.stored.find(api.ConfigMaps, pod.Namespace, name).(*corev1.ConfigMap)
 	if is == nil {
@@ -184,7 +185,7 @@ func (d *Dump) completeMap(pod *corev1.Pod, name string, keys []string) {
 	}
 }
 
-// completeSecret makes a Secret with empty values, unless the files have it.
+// ensureSecret creates a Secret with the given keys and empty values, unless the files contain it.
 func (d *Dump) completeSecret(pod *corev1.Pod, name string, keys []string) {
 	is, _ := d.stored.find(api.Secrets, pod.Namespace, name).(*corev1.Secret)
 	if is == nil {
@@ -199,7 +200,8 @@ func (d *Dump) completeSecret(pod *corev1.Pod, name string, keys []string) {
 	}
 }
 
-// completeClaim makes the claim of a pod, its volume and its class, so far as the files lack them.
+// ensureClaim creates a pod's PersistentVolumeClaim, its PersistentVolume and its StorageClass, if they are missing
+// from the files.
 func (d *Dump) completeClaim(pod *corev1.Pod, name string, notes *notes) {
 	claim, _ := d.stored.find(api.PersistentVolumeClaims, pod.Namespace, name).(*corev1.PersistentVolumeClaim)
 	if claim == nil {
@@ -229,7 +231,7 @@ func (d *Dump) completeClaim(pod *corev1.Pod, name string, notes *notes) {
 		Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound}})
 }
 
-// shared reports whether pods on several nodes mount a claim.
+// isSharedClaim reports whether pods on more than one node mount the claim.
 func (d *Dump) shared(namespace, claim string) bool {
 	node := ""
 	for _, pod := range each[*corev1.Pod](d.stored) {
@@ -249,10 +251,10 @@ func (d *Dump) shared(namespace, claim string) bool {
 	return false
 }
 
-// provisioner makes the volumes of classes that the files lack.
+// provisioner is the CSI driver name used for synthesized StorageClasses and PersistentVolumes.
 const provisioner = "disk.csi.ksim.dev"
 
-// completeClass makes a StorageClass, unless the files have it.
+// ensureStorageClass creates the named StorageClass, unless the files contain it.
 func (d *Dump) completeClass(name *string) {
 	if name == nil || *name == "" || d.stored.find(api.StorageClasses, "", *name) != nil {
 		return

@@ -8,17 +8,17 @@ import (
 	"ksim/sim/api"
 )
 
-// notes collects what is not modelled, and what that means for the answer.
+// caveatSet collects messages about what the simulated copy does not model and how that affects the results.
 type notes struct{ all []note }
 
-// note is something that holds of one or several things. what has a %s in the place of their names.
+// caveat is a message that applies to one or more objects. Its format has a %s where their names are inserted.
 type note struct {
 	what  string
 	names []string
 	named map[string]bool
 }
 
-// add notes that something holds of a thing, too.
+// add records that a message applies to the named object, merging it with earlier uses of the same message.
 func (n *notes) add(what, name string) {
 	i := slices.IndexFunc(n.all, func(one note) bool { return one.what == what })
 	if i < 0 {
@@ -29,16 +29,16 @@ func (n *notes) add(what, name string) {
 	}
 }
 
-// unknown notes an object of a kind that no API server here knows.
+// addUnknownKind records a caveat for an object whose kind is not built into Kubernetes.
 func (n *notes) unknown(apiVersion, kind string) {
 	n.add("custom resources (%s): no operator runs in the copy, so what one would do in a failure is missing",
 		kind+"."+strings.Split(apiVersion, "/")[0])
 }
 
-// maxNamed is how many things a note names. chosen: they fit on two lines.
+// maxNamesPerCaveat limits how many objects a caveat lists by name. A heuristic: that many fit on two lines.
 const maxNamed = 4
 
-// list returns the notes as sentences.
+// list returns the caveats as formatted sentences.
 func (n *notes) list() []string {
 	list := []string{}
 	for _, one := range n.all {
@@ -55,7 +55,8 @@ func (n *notes) list() []string {
 	return list
 }
 
-// aboutKind notes an object that may change what becomes of pods in the real cluster, and does nothing in the copy.
+// addUnmodeledKind records a caveat if the object's kind affects pods in the real cluster but behaves differently in
+// the copy.
 func (n *notes) aboutKind(resource *api.Resource, obj api.Object) {
 	why := ""
 	switch resource {

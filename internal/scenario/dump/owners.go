@@ -15,8 +15,8 @@ import (
 	"ksim/sim/api/defaults"
 )
 
-// completeOwners cares for objects whose owner is not in the files: the garbage collector would delete them. Owners of
-// pods are made up as the pods show them.
+// ensureOwners handles objects whose owner is missing from the files, which the garbage collector would delete. Missing
+// workloads are reconstructed from their pods; other dangling owner references are removed.
 func (d *Dump) completeOwners(notes *notes) {
 	there := map[types.UID]bool{}
 	for _, obj := range d.stored.all {
@@ -28,7 +28,7 @@ func (d *Dump) completeOwners(notes *notes) {
 			pod, isPod := obj.(*corev1.Pod)
 			if isPod && !there[ref.UID] {
 				if ended(pod) {
-					continue // it is not replaced
+					continue // a terminated pod is not replaced, so it needs no owner
 				}
 				owner := d.ownerOf(pod, ref)
 				if owner == nil {
@@ -47,13 +47,15 @@ func (d *Dump) completeOwners(notes *notes) {
 	}
 }
 
-// operated is the annotation of a pod that an operator would replace: its owner.
+// operatorAnnotation marks a pod that an operator would replace. Its value names the custom resource that owned the
+// pod.
 const operated = "dump.ksim.dev/operated-by"
 
-// OperatorOf returns the custom resource that a pod belongs to, as catalogsource/NAMESPACE/NAME; "": there is none.
+// OperatorOf returns the custom resource that owns a pod, such as catalogsource/NAMESPACE/NAME, or "" if there is none.
 func OperatorOf(pod *corev1.Pod) string { return pod.Annotations[operated] }
 
-// orphan notes that a pod belongs to a custom resource.
+// markOperatorOwned annotates a pod that belongs to a custom resource, and records a caveat that it will not be
+// replaced.
 func (d *Dump) orphan(pod *corev1.Pod, ref metav1.OwnerReference, notes *notes) {
 	name := strings.ToLower(ref.Kind) + "/" + pod.Namespace + "/" + ref.Name
 	notes.add("pods of custom resources (%s) are not replaced when they are lost, as no operator runs in the copy",
@@ -64,11 +66,12 @@ func (d *Dump) orphan(pod *corev1.Pod, ref metav1.OwnerReference, notes *notes) 
 	pod.Annotations[operated] = name
 }
 
-// ownerOf makes the workload that a pod belongs to; nil: it is none of Kubernetes.
+// synthesizeOwner reconstructs the workload that owns a pod. It returns nil if the owner is not a built-in workload
+// kind or no selector can be derived.
 func (d *Dump) ownerOf(pod *corev1.Pod, ref metav1.OwnerReference) api.Object {
 	common := d.common(pod, ref.UID)
 	if len(common) == 0 {
-		return nil // nothing would tell its pods from others
+		return nil // without common labels, no selector could identify the workload's pods
 	}
 	meta := metav1.ObjectMeta{Name: ref.Name, Namespace: pod.Namespace, UID: ref.UID,
 		CreationTimestamp: pod.CreationTimestamp, Labels: common}
@@ -99,7 +102,8 @@ func (d *Dump) ownerOf(pod *corev1.Pod, ref metav1.OwnerReference) api.Object {
 	return owner
 }
 
-// ofDeployment has a ReplicaSet be as the Deployment of its name wants it, if there is one.
+// matchDeployment makes a synthesized ReplicaSet match the template and selector of its Deployment, if the files
+// contain that Deployment.
 func (d *Dump) ofDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
 	owner, ok := d.stored.find(api.Deployments, pod.Namespace, strings.TrimSuffix(set.Name, "-"+hash)).(*appsv1.Deployment)
@@ -113,7 +117,7 @@ func (d *Dump) ofDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.Rep
 	set.Spec.Selector = owner.Spec.Selector.DeepCopy()
 	set.Labels = map[string]string{}
 	for _, labels := range []map[string]string{set.Spec.Template.Labels, {appsv1.DefaultDeploymentUniqueLabelKey: hash}} {
-		for key, value := range labels { // any order: into a map
+		for key, value := range labels { // any order: the labels are copied into a map
 			set.Labels[key] = value
 		}
 	}
@@ -125,7 +129,8 @@ func (d *Dump) ofDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.Rep
 	return set
 }
 
-// statefulSetOf gives a StatefulSet as many replicas as its last pod needs, and templates for the claims of its pods.
+// completeStatefulSet gives a synthesized StatefulSet enough replicas for its highest pod ordinal, and claim templates
+// for its pods' volumes.
 func (d *Dump) statefulSetOf(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.StatefulSet {
 	for _, other := range d.owned[set.UID] {
 		ordinal, err := strconv.Atoi(strings.TrimPrefix(other.Name, set.Name+"-"))
@@ -147,7 +152,7 @@ func (d *Dump) statefulSetOf(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.S
 	return set
 }
 
-// onItsNodes has a DaemonSet want pods on the nodes that have one.
+// pinToCurrentNodes restricts a synthesized DaemonSet to the nodes that already run one of its pods.
 func (d *Dump) onItsNodes(set *appsv1.DaemonSet) *appsv1.DaemonSet {
 	var terms []corev1.NodeSelectorTerm
 	for _, pod := range d.owned[set.UID] {
@@ -163,14 +168,15 @@ func onNode(name string) corev1.NodeSelectorTerm {
 		{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{name}}}}
 }
 
-// podLabels are those of a pod that its owner's template does not have.
+// controllerAddedLabels lists the labels that controllers add to pods and that are not part of the pod template.
 var podLabels = []string{appsv1.ControllerRevisionHashLabelKey, appsv1.DeprecatedTemplateGeneration,
 	appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel}
 
-// common returns the labels that all pods of an owner have, without those that tell of a node or of a revision.
+// commonLabels returns the labels shared by all pods of an owner, excluding topology labels and labels added by
+// controllers.
 func (d *Dump) common(pod *corev1.Pod, owner types.UID) map[string]string {
 	labels := map[string]string{}
-	for key, value := range pod.Labels { // any order: into a map
+	for key, value := range pod.Labels { // any order: the labels are copied into a map
 		differs := slices.ContainsFunc(d.owned[owner], func(other *corev1.Pod) bool { return other.Labels[key] != value })
 		if !differs && !strings.HasPrefix(key, "topology.kubernetes.io/") && !slices.Contains(podLabels, key) {
 			labels[key] = value
@@ -179,7 +185,8 @@ func (d *Dump) common(pod *corev1.Pod, owner types.UID) map[string]string {
 	return labels
 }
 
-// templateOf returns the template that a pod was made of: without its node, and without what API servers add.
+// templateOf reconstructs the template from which a pod was created, without the node name and the priority fields that
+// admission adds.
 func templateOf(pod *corev1.Pod, labels map[string]string) corev1.PodTemplateSpec {
 	spec := pod.Spec.DeepCopy()
 	spec.NodeName, spec.Priority, spec.PreemptionPolicy = "", nil, nil

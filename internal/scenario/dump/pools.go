@@ -12,19 +12,19 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// Pool is a group of nodes that the scheduler can tell apart only by their names and zones.
+// Pool is a group of nodes that look the same to the scheduler, apart from their names and zones.
 type Pool struct {
-	Name  string // of the node pool or the instance type; "": the labels do not say
+	Name  string // the node pool's name or the instance type; empty if no label provides one
 	Nodes []*corev1.Node
 }
 
-// poolLabels name the pool of a node, the best first.
+// poolLabels lists the labels that can name a node's pool, in order of preference.
 var poolLabels = []string{"eks.amazonaws.com/nodegroup", "cloud.google.com/gke-nodepool",
 	"kubernetes.azure.com/agentpool", "kops.k8s.io/instancegroup", corev1.LabelInstanceTypeStable,
 	corev1.LabelInstanceType}
 
-// Pools groups the nodes that run workloads by their size, their taints, and the labels that pods ask for. The pool
-// with the largest nodes comes first.
+// Pools groups the nodes that can run workloads by size, taints and the labels that pods select on. The pool with the
+// largest nodes comes first.
 func (d *Dump) Pools() []Pool {
 	var pools []Pool
 	keys, known := d.labelsAskedFor(), map[string]int{}
@@ -37,7 +37,7 @@ func (d *Dump) Pools() []Pool {
 		for _, key := range poolLabels {
 			name = cmp.Or(name, node.Labels[key])
 		}
-		// Machines of one type differ by a few KiB of memory.
+		// Round memory to 256 MiB, because machines of the same type differ by a few KiB.
 		traits := []any{name, has.MilliCPU, (has.Memory + 1<<27) >> 28, has.AllowedPodNumber, has.Scalar}
 		for _, taint := range like.Spec.Taints {
 			traits = append(traits, taint.ToString())
@@ -59,18 +59,18 @@ func (d *Dump) Pools() []Pool {
 	return pools
 }
 
-// Reserved reports whether a taint keeps a node for the control plane.
+// IsReservedForControlPlane reports whether a node is a control plane node with a taint that keeps workloads off it.
 func Reserved(node *corev1.Node) bool {
 	return isMaster(node) && slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		return t.Effect != corev1.TaintEffectPreferNoSchedule && t.Key != corev1.TaintNodeUnschedulable
 	})
 }
 
-// labelsAskedFor returns the keys of the node labels by which pods are placed, without those of zones.
+// schedulingLabelKeys returns the sorted node label keys that affect pod placement, excluding zone labels.
 func (d *Dump) labelsAskedFor() []string {
 	asked := map[string]bool{}
 	for _, pod := range slices.Concat(each[*corev1.Pod](d.stored), d.templates()) {
-		for key := range pod.Spec.NodeSelector { // any order: into a map
+		for key := range pod.Spec.NodeSelector { // any order: the keys are added to a set
 			asked[key] = true
 		}
 		for _, term := range RequiredTerms(&pod.Spec) {
@@ -88,7 +88,8 @@ func (d *Dump) labelsAskedFor() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(asked)), namesZone)
 }
 
-// Fullest returns the node of each pool whose pods request most, as node/a or control-plane/b.
+// FullestNodes returns the node with the highest resource requests in each pool, as "node/NAME" or
+// "control-plane/NAME".
 func (d *Dump) Fullest() (nodes []string) {
 	requested, features := map[string]fwk.Resource{}, fwk.FeaturesOf(d.release)
 	for _, pod := range each[*corev1.Pod](d.stored) {
@@ -113,5 +114,5 @@ func (d *Dump) Fullest() (nodes []string) {
 	return nodes
 }
 
-// Release returns the release of Kubernetes that the copy runs.
+// Release returns the Kubernetes release that the simulated copy runs.
 func (d *Dump) Release() *api.Release { return d.release }

@@ -16,25 +16,25 @@ import (
 	"ksim/sim/api"
 )
 
-// File is a file with objects of a cluster, YAML or JSON.
+// File is a YAML or JSON file that contains objects of a cluster.
 type File struct {
 	Name string
 	Data []byte
 }
 
-// object is an object as it stands in a file, in JSON.
+// rawObject is a Kubernetes object from a file, converted to JSON but not yet decoded.
 type object struct {
 	head
 	raw []byte
 }
 
-// failed says which object an error is about.
+// wrapError prefixes an error with the object's kind and name.
 func (o *object) failed(err error) error {
 	key := api.Key{Namespace: o.Metadata.Namespace, Name: o.Metadata.Name}
 	return fmt.Errorf("%s %s: %w", strings.ToLower(o.Kind), key, err)
 }
 
-// head is what all objects have; items is that of a List.
+// objectHeader holds the fields that identify any Kubernetes object. Items is set only for a List.
 type head struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
@@ -46,20 +46,20 @@ type head struct {
 	Items []json.RawMessage `json:"items"`
 }
 
-// part is one object, or one document, of a file: what can be read on its own.
+// fileChunk is a piece of a file that can be parsed independently: a YAML document or one item of a List.
 type part struct {
 	file   string
-	folder bool // the file is one of a folder
-	line   int  // that it begins in, from 0
-	list   head // that it is an item of
+	folder bool // true if the file came from a directory or archive
+	line   int  // zero-based line number at which the chunk starts
+	list   head // header of the List that contains the chunk, if any
 	text   []byte
 	found  []object
 	err    error
 }
 
-// readAll returns the objects of all files, in their order. Each part of a file is read on its own: each calls do for
-// every number below n, one after the other or side by side. Errors: a *source.Problems with all that cannot be read.
-// A folder may hold other files, and a broken one: it is left out, and notes say so.
+// readAll returns the objects of all files, in order. Chunks are parsed independently through each, which may run them
+// in parallel. All parse errors are returned in one *source.Problems. Unrelated or broken files inside a directory are
+// skipped instead, and broken ones are recorded as caveats.
 func readAll(files []File, notes *notes, each func(n int, do func(i int))) ([]object, error) {
 	var parts []*part
 	for _, f := range files {
@@ -85,12 +85,13 @@ func readAll(files []File, notes *notes, each func(n int, do func(i int))) ([]ob
 	return all, wrong.Err()
 }
 
-// inJSON matches a text that begins as JSON does. YAML may have braces, too.
+// jsonStartPattern matches the start of a JSON object. It requires a quoted key, because YAML can also start with a
+// brace.
 var inJSON = regexp.MustCompile(`^\s*\{\s*"`)
 
 var separator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?$`)
 
-// split cuts a file into its documents, and a List as kubectl prints it into its items.
+// splitFile splits a file into its YAML documents, and splits Lists in kubectl's format into their items.
 func split(f File) []*part {
 	data := withoutLogs(bytes.TrimPrefix(f.Data, []byte("\ufeff")))
 	if inJSON.Match(data) {
@@ -100,7 +101,7 @@ func split(f File) []*part {
 	name, folder := f.Name, false
 	start, line := 0, 0
 	cuts := [][]int{}
-	if bytes.HasPrefix(data, []byte("---")) || bytes.Contains(data, []byte("\n---")) { // files may have 60 MiB
+	if bytes.HasPrefix(data, []byte("---")) || bytes.Contains(data, []byte("\n---")) { // try the cheap substring test first, since files can be 60 MiB
 		cuts = separator.FindAllIndex(data, -1)
 	}
 	for _, cut := range append(cuts, []int{len(data), len(data)}) {
@@ -121,8 +122,8 @@ func split(f File) []*part {
 	return parts
 }
 
-// itemsOf returns the items of a List as kubectl prints it, where each begins with a dash at the edge; nil: the
-// document is something else.
+// splitListItems splits a List in kubectl's YAML format, where each item starts with an unindented dash. It returns nil
+// for any other document.
 func itemsOf(document []byte) []part {
 	var items []part
 	var list head
@@ -130,7 +131,7 @@ func itemsOf(document []byte) []part {
 	end := func(at int) {
 		if begin >= 0 {
 			text := bytes.Clone(document[begin:at])
-			text[0] = ' ' // the dash
+			text[0] = ' ' // blank out the item's leading dash
 			items[len(items)-1].text = text
 		}
 		begin = -1
@@ -143,7 +144,7 @@ func itemsOf(document []byte) []part {
 		switch text := document[at:next]; {
 		case bytes.HasPrefix(text, []byte("- ")):
 			if !within {
-				return nil // a list without a name
+				return nil // a top-level sequence that is not under "items"
 			}
 			end(at)
 			items, begin = append(items, part{line: line}), at
@@ -167,7 +168,7 @@ func itemsOf(document []byte) []part {
 	return items
 }
 
-// read reads the objects of a part, those of Lists one by one.
+// read parses the chunk and returns its objects, expanding Lists into their items.
 func (p *part) read() ([]object, error) {
 	text := bytes.TrimSpace(p.text)
 	if len(text) == 0 {
@@ -198,15 +199,16 @@ func (p *part) read() ([]object, error) {
 
 var errNoObject = errors.New("want Kubernetes objects, as kubectl get -o yaml prints them")
 
-// flat returns an object, or those of a List. The items of a PodList may leave out that they are Pods.
+// flattenList returns the object in raw, or its items if it is a List. Items of a typed list, such as PodList, may omit
+// their kind.
 func flat(raw json.RawMessage, list *head) ([]object, error) {
-	if string(raw) == "null" { // a document of comments
+	if string(raw) == "null" { // the document contains only comments
 		return nil, nil
 	}
 	one := object{raw: raw}
 	err := json.Unmarshal(raw, &one.head)
 	var wrong *json.UnmarshalTypeError
-	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") { // a custom resource may have a field "items"
+	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") { // a custom resource may have its own field named "items"
 		if one.Items = nil; errors.As(err, &wrong) && wrong.Field == "items" {
 			err = nil
 		}
@@ -221,7 +223,7 @@ func flat(raw json.RawMessage, list *head) ([]object, error) {
 		if one.Kind == "" || one.APIVersion == "" {
 			return nil, fmt.Errorf("%w: apiVersion or kind is missing", errNoObject)
 		}
-		if strings.HasSuffix(one.Kind, "List") && one.Metadata.Name == "" { // an empty one
+		if strings.HasSuffix(one.Kind, "List") && one.Metadata.Name == "" { // an empty List
 			return nil, nil
 		}
 		return []object{one}, nil
@@ -239,7 +241,7 @@ func flat(raw json.RawMessage, list *head) ([]object, error) {
 
 var lineIn = regexp.MustCompile(`^(?:error converting YAML to JSON: )?yaml: (?:line (\d+): )?(.*)$`)
 
-// placeOf takes the line, from 1, out of an error of the YAML library.
+// parseYAMLError splits an error from the YAML library into a 1-based line number and a message.
 func placeOf(err error) (line int, message string) {
 	found := lineIn.FindStringSubmatch(err.Error())
 	if found == nil {

@@ -11,20 +11,20 @@ import (
 	"ksim/sim/api"
 )
 
-// The text of a Snapshot begins with this line. A line for each note follows it.
+// A Snapshot's text starts with snapshotHeader, followed by one line per caveat.
 const snapshotBegins, noteBegins = "# The objects of an etcd snapshot\n", "# "
 
-// Snapshot collects the objects of an etcd snapshot in a text that can be read as a File. The text has no values of
-// Secrets, because web sites and sealed drills carry the files of their scenarios.
+// Snapshot collects the objects of an etcd snapshot into a text that can be read as a File. Secret values are erased,
+// because generated websites and sealed drills embed their scenarios' files.
 type Snapshot struct {
 	objects bytes.Buffer
 	notes   notes
 }
 
-// IsSnapshot reports whether a file is the text of a Snapshot.
+// IsSnapshot reports whether data is the text form of a Snapshot.
 func IsSnapshot(data []byte) bool { return bytes.HasPrefix(data, []byte(snapshotBegins)) }
 
-// Add adds an object, and may change it.
+// Add appends an object to the snapshot. It removes managed fields and Secret values from obj in place.
 func (s *Snapshot) Add(obj api.Object) error {
 	obj.SetManagedFields(nil)
 	if secret, ok := obj.(*corev1.Secret); ok {
@@ -38,16 +38,17 @@ func (s *Snapshot) Add(obj api.Object) error {
 	return err
 }
 
-// LeaveOut notes that something is not added. The sentence has a %s in the place of the names.
+// LeaveOut records that the named item was skipped. sentence must contain a %s, which is replaced with the names of all
+// items skipped for that reason.
 func (s *Snapshot) LeaveOut(sentence, name string) { s.notes.add(sentence, name) }
 
-// LeftOut returns the notes as sentences.
+// LeftOut returns one sentence for each reason that items were skipped.
 func (s *Snapshot) LeftOut() []string { return s.notes.list() }
 
-// Len returns how many bytes the objects have.
+// Len returns the total size of the added objects, in bytes.
 func (s *Snapshot) Len() int { return s.objects.Len() }
 
-// Text returns the notes and the objects.
+// Text returns the snapshot's text form: a header with the caveats, followed by the objects.
 func (s *Snapshot) Text() []byte {
 	head := snapshotBegins
 	for _, note := range s.LeftOut() {
@@ -56,7 +57,7 @@ func (s *Snapshot) Text() []byte {
 	return slices.Concat([]byte(head), s.objects.Bytes())
 }
 
-// leftOutOf returns the notes in the text of a Snapshot.
+// snapshotCaveats extracts the caveats from the header of a Snapshot's text.
 func leftOutOf(data []byte) (list []string) {
 	for line := range bytes.Lines(data[len(snapshotBegins):]) {
 		note, ok := strings.CutPrefix(string(line), noteBegins)

@@ -9,13 +9,13 @@ import (
 	"ksim/sim/api"
 )
 
-// store holds objects in the order in which they were found.
+// objectStore holds API objects in insertion order, indexed by resource, namespace and name.
 type store struct {
 	all   []api.Object
 	known map[place]int
 }
 
-// place is where an object is found.
+// storeKey identifies an object in an objectStore by resource, namespace and name.
 type place struct {
 	resource *api.Resource
 	api.Key
@@ -25,7 +25,7 @@ func newStore() *store { return &store{known: map[place]int{}} }
 
 func placeOfObject(obj api.Object) place { return place{api.ResourceOf(obj), api.KeyOf(obj)} }
 
-// add puts an object in. Of two with the same name the last counts.
+// add inserts an object, replacing any existing object with the same key.
 func (s *store) add(obj api.Object) {
 	at := placeOfObject(obj)
 	if i, ok := s.known[at]; ok {
@@ -36,7 +36,7 @@ func (s *store) add(obj api.Object) {
 	s.all = append(s.all, obj)
 }
 
-// find returns an object, nil if there is none.
+// find returns the named object, or nil if there is none.
 func (s *store) find(resource *api.Resource, namespace, name string) api.Object {
 	if i, ok := s.known[place{resource, api.Key{Namespace: namespace, Name: name}}]; ok {
 		return s.all[i]
@@ -44,7 +44,7 @@ func (s *store) find(resource *api.Resource, namespace, name string) api.Object 
 	return nil
 }
 
-// drop takes out all objects that are not to stay.
+// deleteFunc removes every object for which shouldDelete returns true.
 func (s *store) drop(goes func(api.Object) bool) {
 	s.all = slices.DeleteFunc(s.all, goes)
 	clear(s.known)
@@ -53,7 +53,7 @@ func (s *store) drop(goes func(api.Object) bool) {
 	}
 }
 
-// mirrors returns the nodes with a static pod whose name begins so.
+// nodesWithStaticPod returns the nodes that run a static pod whose name has the given prefix.
 func (s *store) mirrors(prefix string) []string {
 	var nodes []string
 	for _, pod := range each[*corev1.Pod](s) {
@@ -64,7 +64,7 @@ func (s *store) mirrors(prefix string) []string {
 	return nodes
 }
 
-// each returns the objects of a type.
+// objectsOfType returns all objects of type T in the store.
 func each[T api.Object](s *store) []T {
 	var list []T
 	for _, obj := range s.all {

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// holdWebhooks moves the webhook configurations from the stored objects to d.Webhooks. It leaves out the webhooks that
-// the copy cannot call: they would fail although the real ones work.
+// extractWebhooks moves the webhook configurations from the stored objects to d.Webhooks. It drops webhooks that the
+// copy cannot call, since they would fail even though the real ones work.
 func (d *Dump) holdWebhooks(notes *notes) error {
 	leftOut := func(name string, client admissionv1.WebhookClientConfig, conditions int) bool {
 		switch {
@@ -64,7 +64,7 @@ func (d *Dump) holdWebhooks(notes *notes) error {
 	return err
 }
 
-// serves reports whether the files have a webhook's Service, and a pod for it.
+// hasWebhookBackend reports whether the dump contains a webhook's Service and at least one pod behind it.
 func (d *Dump) serves(to *admissionv1.ServiceReference) bool {
 	if to == nil {
 		return false

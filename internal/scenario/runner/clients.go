@@ -30,26 +30,28 @@ func checkProtocols(s *scenario.Scenario) error {
 	return nil
 }
 
-// Clients returns the real clients of the run, which connect from the administrator's machine.
+// Clients returns the gateway through which real clients, such as kubectl, connect to the simulated cluster. Their
+// connections originate on the admin machine.
 func (r *Run) Clients() *gateway.Clients {
 	if r.clients == nil {
-		release, _ := api.ParseRelease(r.Scenario.Release()) // it has been checked
+		release, _ := api.ParseRelease(r.Scenario.Release()) // cannot fail: the version was validated during parsing
 		served := protocols(release, r.Cluster.Spec().ControlPlanes > 0, r.Cluster.Registry())
 		r.clients = gateway.New(r.Cluster.Machine(spec.Admin), served)
 	}
 	return r.clients
 }
 
-// Receive does what a real client has done, as the next event. Call Reach with the message's time before.
+// Receive schedules a message from a real client as the next event. The caller must first call RunUntil with the
+// message's time.
 func (r *Run) Receive(m *gateway.Message) {
 	r.received = append(r.received, m)
 	r.Kernel.Outside(func() { r.scope.At(r.Start.Add(m.At), "client", func() { r.Clients().Receive(m) }) })
 }
 
-// Received returns all that real clients have done so far. The caller must not change the list.
+// Received returns all messages received from real clients so far. The caller must not modify the slice.
 func (r *Run) Received() []*gateway.Message { return r.received }
 
-// replay receives recorded messages, each at its time.
+// replay delivers recorded client messages, each at its original time.
 func (r *Run) replay(messages []*gateway.Message) {
 	if len(messages) == 0 {
 		return
@@ -61,8 +63,8 @@ func (r *Run) replay(messages []*gateway.Message) {
 	r.sortBoundaries()
 }
 
-// Begun returns the steps that have begun, typed commands among them, without their results. It leaves out the first
-// few.
+// StartedSteps returns the steps and typed commands that have started, except for the first skip of them. Only their
+// name, time and command are set.
 func (r *Run) Begun(known int) (all []StepResult) {
 	for _, run := range r.steps.list[known:] {
 		all = append(all, StepResult{Name: run.Name, T: run.began, Command: run.result.Command})
@@ -70,8 +72,8 @@ func (r *Run) Begun(known int) (all []StepResult) {
 	return all
 }
 
-// Conclude plays a sandbox on to the end of the scenario that it was made of, unless that has passed, and judges it.
-// length is that scenario's duration; nil: it ends after its last step.
+// RunToEnd continues an interactive session until its original scenario would have ended, and returns the result.
+// length is that scenario's duration; if it is nil, the run ends after the last step.
 func (r *Run) Conclude(length *time.Duration) (*Result, error) {
 	stepsToCome := func() bool { return !r.steps.done || r.Follows() && len(r.rest.steps) > 0 }
 	for most := r.Now() + scenario.MaxLength/2; length == nil && stepsToCome() && r.Now() < most; {

@@ -6,5 +6,6 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// protocols are left out of the engine for browsers: no real client can reach it, and they are large.
+// protocols returns nothing in the WebAssembly build: real clients cannot connect to it, and the protocol code is
+// large.
 func protocols(*api.Release, bool, *containerd.Registry) map[string]gateway.Protocol { return nil }

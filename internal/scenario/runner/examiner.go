@@ -10,10 +10,10 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// A drill is examined from a machine of its own. Whoever types at its prompt cannot reach it, so nothing that is done
-// there - to programs, files, credentials, processes, the clock - decides about the examination.
+// A drill is graded from a dedicated examiner machine that the learner cannot reach. Changes that the learner makes to
+// programs, files, credentials, processes or clocks therefore cannot influence the grading.
 
-// from returns the machine that a probe runs on.
+// probeMachine returns the machine that a probe runs on. In a drill, probes run on the examiner machine by default.
 func (r *Run) from(t *scenario.Traffic) *hardware.Machine {
 	if t.From == "" && r.examiner != nil {
 		return r.examiner
@@ -21,8 +21,9 @@ func (r *Run) from(t *scenario.Traffic) *hardware.Machine {
 	return r.Cluster.Machine(r.Scenario.ProbeMachine(t))
 }
 
-// visit has a probe of a drill send its requests from a machine. It has that machine's network and power, but nobody
-// there can reach it. The examiner decides when it sends, so that a machine that is off is no way to avoid failures.
+// startHidden starts a drill's probe as a hidden process that uses the machine's network and power but that the learner
+// cannot reach. Its requests are scheduled from the examiner machine, so powering off the machine counts as failures
+// instead of silencing the probe.
 func (p *probe) visit(machine *hardware.Machine) {
 	name := "probe-" + p.spec.Name
 	p.clock = p.run.examiner.Start(name, func(*hardware.Process) { p.begin() }).Scope()
@@ -46,7 +47,8 @@ func (p *probe) visit(machine *hardware.Machine) {
 	machine.OnBoot(start)
 }
 
-// hindered returns why the next request cannot be sent, "" if it can be. Only in a drill it is asked for then.
+// sendBlocker returns why the probe cannot send its next request, or "" if it can. A probe can be blocked only in a
+// drill.
 func (p *probe) hindered() string {
 	switch machine := p.run.from(p.spec); {
 	case p.process == nil || !p.process.Alive():
@@ -58,7 +60,7 @@ func (p *probe) hindered() string {
 	return ""
 }
 
-// comesFrom returns the name of that machine for reports; "" for the examiner's, of which there is nothing to tell.
+// probeMachineName returns the name of a probe's machine for reports, or "" if it is the examiner machine.
 func (r *Run) comesFrom(t *scenario.Traffic) string {
 	if t.From == "" && r.examiner != nil {
 		return ""
@@ -66,8 +68,8 @@ func (r *Run) comesFrom(t *scenario.Traffic) string {
 	return r.Scenario.ProbeMachine(t)
 }
 
-// copyFiles gives the examiner the files that the scenario and its own steps have put on the administrator's machine.
-// Those that were there at first, as the kubeconfig, the examiner has as they were then.
+// copyFilesToExaminer copies the files that the scenario and its steps created on the admin machine to the examiner
+// machine. Files that the examiner already has, such as the kubeconfig, keep their original contents.
 func (r *Run) copyFiles() {
 	from, to := r.Cluster.Machine(spec.Admin).Disk(), r.examiner.Disk()
 	for _, path := range from.List("/") {
@@ -77,13 +79,13 @@ func (r *Run) copyFiles() {
 	}
 }
 
-// keepScripts keeps the texts on the cluster's machines as they are now. The examiner runs these, whatever becomes of
-// the files.
+// snapshotScripts saves the current text files of the cluster's machines. The examiner runs these saved copies, even if
+// the learner later changes the files.
 func (r *Run) keepScripts() {
 	r.scripts = map[string]map[string]program.Script{}
 	for _, m := range r.world.Machines() {
 		if m.Name == spec.Admin {
-			continue // a step that is typed there asks for what the learner has
+			continue // a step that runs on the admin machine is meant to see the learner's files
 		}
 		disk, texts := r.Cluster.Machine(m.Name).Disk(), map[string]program.Script{}
 		for _, path := range disk.List("/") {
@@ -96,7 +98,7 @@ func (r *Run) keepScripts() {
 	}
 }
 
-// examine has the steps to come typed by the examiner.
+// switchToExaminer makes the remaining steps run on the examiner machine.
 func (r *Run) examine() {
 	r.place = spec.ExaminerName
 	r.Cluster = &admin.Examination{Cluster: r.Cluster, Awaiter: judged{r.Cluster, r}, Place: r.examiner,

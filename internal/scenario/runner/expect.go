@@ -10,27 +10,27 @@ import (
 	"ksim/sim"
 )
 
-// tracker follows one expectation through a run.
+// expectationTracker evaluates one expectation over the course of a run.
 type tracker struct {
 	*scenario.Expectation
 	verb    string
 	cond    *condition.Condition
 	window  scenario.Window
-	endless bool // the window ends with the run
-	open    bool // the condition is being watched
+	endless bool // true if the window lasts until the end of the run
+	open    bool // true while the condition is being monitored
 	decided bool
 	result  ExpectationResult
-	known   bool // it could be evaluated, once at least
-	before  past // of one that is to become true again
-	held    bool // at the last look
+	known   bool // true if the condition was evaluated without error at least once
+	before  past // earlier results, for an expectation with "again: true"
+	held    bool // whether the condition held at the last evaluation
 	since   moment
-	saw     func() string // what there is in place of what is wanted; nil: nobody asks
+	saw     func() string // describes the actual cluster state on failure; nil outside of drills
 }
 
-// past is the history of an eventually with again: true.
+// conditionHistory tracks the earlier results of an "eventually" expectation with "again: true".
 type past struct {
-	held, gone bool          // it was true; and then it was not any more
-	since      time.Duration // when it last became true
+	held, gone bool          // whether the condition has ever been true, and whether it has become false since
+	since      time.Duration // the time at which the condition last became true
 }
 
 func newTracker(e *scenario.Expectation, language *condition.Language) (*tracker, error) {
@@ -51,7 +51,7 @@ func newTracker(e *scenario.Expectation, language *condition.Language) (*tracker
 	if t.verb == "that" {
 		t.window, t.endless = scenario.Window{From: *e.At, To: *e.At}, false
 	}
-	t.open = t.verb == "eventually" // from the start: it must not be true before its window
+	t.open = t.verb == "eventually" // monitor from the start, because the condition must not be true before its window
 	return t, nil
 }
 
@@ -63,7 +63,8 @@ func (t *tracker) decide(verdict string, at time.Duration, format string, args .
 	}
 }
 
-// evaluate says what the condition is now; changed is false when it need not be asked again.
+// evaluate returns whether the condition currently holds. changed is false if none of its inputs has changed since the
+// last call.
 func (t *tracker) evaluate(o *condition.Observer) (holds, changed bool) {
 	value, changed := t.cond.Evaluate(o)
 	t.known = t.known || value.Err == ""
@@ -74,15 +75,16 @@ func (t *tracker) evaluate(o *condition.Observer) (holds, changed bool) {
 	return value.Holds, changed
 }
 
-// moment is a time at which the cluster's state changed.
+// stateChange identifies the point in the trace at which the cluster's state changed.
 type moment struct {
-	event    sim.EventID // the last one, or the cause of what ran, if that had no event
-	revision int64       // of etcd
-	written  bool        // a write to etcd was the change
+	event    sim.EventID // the last trace event or, if the kernel step emitted none, the step's cause
+	revision int64       // the etcd revision after the change
+	written  bool        // true if the change was an etcd write
 }
 
-// told returns the event that says best what the kernel's last step was about, when there were so many before it. The
-// next command of a script begins in the step in which the one before it acts.
+// mainEventOfStep returns the trace event that best describes the kernel's last step, given the trace length before
+// that step. It skips events that start a command, because a script's next command starts in the same step in which the
+// previous one takes effect.
 func told(k *sim.Kernel, before int) sim.EventID {
 	last := sim.EventID(k.Trace().Len())
 	for id := last; id > sim.EventID(before); id-- {
@@ -98,7 +100,8 @@ func told(k *sim.Kernel, before int) sim.EventID {
 
 func (m *moment) writes(revision int64) { m.written, m.revision = revision != m.revision, revision }
 
-// causedBy returns the event of the change. That of a write comes after it: when the API server has its answer.
+// causeEvent returns the trace event for the change. For an etcd write, that event is emitted later, when the API
+// server receives the response.
 func (m *moment) causedBy(trace *sim.Trace) sim.EventID {
 	if m.written {
 		return cmp.Or(trace.WriteOf(m.revision), m.event)
@@ -106,7 +109,7 @@ func (m *moment) causedBy(trace *sim.Trace) sim.EventID {
 	return m.event
 }
 
-// follow notes the moment at which the condition has come to hold.
+// trackCause records the state change at which the condition became true.
 func (t *tracker) follow(o *condition.Observer, latest moment) {
 	value, _ := t.cond.Evaluate(o)
 	switch {
@@ -118,7 +121,7 @@ func (t *tracker) follow(o *condition.Observer, latest moment) {
 	t.held = value.Holds
 }
 
-// look evaluates the condition after something has changed.
+// update reevaluates the condition after a state change, and decides the expectation if possible.
 func (t *tracker) look(o *condition.Observer, now time.Duration) {
 	holds, changed := t.evaluate(o)
 	if !changed {
@@ -136,7 +139,8 @@ func (t *tracker) look(o *condition.Observer, now time.Duration) {
 	}
 }
 
-// again follows a condition that was true, must become false, and must then become true again inside the window.
+// updateAgain handles an "again" expectation, whose condition must be true, then false, and then true again inside the
+// window.
 func (t *tracker) again(holds bool, now time.Duration) {
 	switch {
 	case holds && t.before.held && t.before.gone && now >= t.window.From:
@@ -163,7 +167,7 @@ func (t *tracker) becameTrue(now time.Duration) {
 	t.result.Becoming = t.result.Verdict == Pass
 }
 
-// words explains why a condition has not become true again.
+// describe explains why the condition did not become true again.
 func (p *past) words() string {
 	switch {
 	case !p.held:
@@ -188,7 +192,7 @@ func (t *tracker) inside() string {
 	return " from " + t.span()
 }
 
-// why returns the value that decided the condition, for the details of the verdict.
+// explain returns the value that decided the condition, in parentheses, for the result's Detail.
 func (t *tracker) why(o *condition.Observer) string {
 	if text := t.cond.Explain(o); text != "" {
 		return " (" + text + ")"
@@ -196,13 +200,14 @@ func (t *tracker) why(o *condition.Observer) string {
 	return ""
 }
 
-// seen is like why, for a condition that held as expected. Reports may leave this value out.
+// explainPass is like explain, for a condition that held as expected. It also stores the text separately so that
+// reports can omit it.
 func (t *tracker) seen(o *condition.Observer) string {
 	t.result.Seen = t.why(o)
 	return t.result.Seen
 }
 
-// opens starts watching the condition, after all events of the window's first instant.
+// openWindow starts monitoring the condition, after all events at the window's start time have run.
 func (t *tracker) opens(o *condition.Observer, now time.Duration) {
 	if t.decided {
 		return
@@ -218,16 +223,16 @@ func (t *tracker) opens(o *condition.Observer, now time.Duration) {
 	}
 }
 
-// closes decides the expectation at the end of its window, or of the run.
+// closeWindow decides the expectation at the end of its window or of the run.
 func (t *tracker) closes(o *condition.Observer, now time.Duration) {
 	if t.decided {
 		return
 	}
 	holds, _ := t.evaluate(o)
-	if t.decided { // given up
+	if t.decided { // the evaluation exceeded its cost limit
 		return
 	}
-	if (t.verb == "always" || t.verb == "never") && now < t.window.From { // of a part that somebody has ended
+	if (t.verb == "always" || t.verb == "never") && now < t.window.From { // the user ended this phase of the run before the window opened
 		t.decide(Pass, now, "over at %s, before %s", scenario.Clock(now), scenario.Clock(t.window.From))
 		return
 	}
@@ -252,12 +257,12 @@ func (t *tracker) closes(o *condition.Observer, now time.Duration) {
 	case "always":
 		t.decide(Pass, now, "from %s to %s%s", scenario.Clock(t.window.From), scenario.Clock(now), t.seen(o))
 	case "never":
-		unknown := "" // false by definition, and maybe not what was meant
+		unknown := "" // a condition that always errors counts as false, which the author may not have intended
 		if !t.known {
 			unknown = "; it could not be evaluated at any time" + t.why(o)
 		}
 		t.decide(Pass, now, "from %s to %s%s", scenario.Clock(t.window.From), scenario.Clock(now), unknown)
-	default: // finally, that
+	default: // the "finally" and "that" expectations
 		if holds {
 			t.decide(Pass, now, "at %s%s", scenario.Clock(now), t.seen(o))
 		} else {
@@ -266,23 +271,25 @@ func (t *tracker) closes(o *condition.Observer, now time.Duration) {
 	}
 }
 
-// boundary is a time at which a window opens or closes, or something that was waited for may have come. One that is
-// before looks at the state as it was when that time came, else all events of that time have happened.
+// scheduledAction is a callback that the runner fires at a given scenario time, such as when an expectation's window
+// opens or closes. If beforeEvents is set, it fires before the simulation events at that time; otherwise it fires after
+// them.
 type boundary struct {
 	at     time.Duration
 	before bool
 	fire   func(now time.Duration)
 }
 
-// boundaries of a tracker; those of windows that end with the run are the runner's.
+// windowActions returns the actions that open and close the expectation's window. A window that lasts until the end of
+// the run is closed by Finish instead.
 func (t *tracker) boundaries(o *condition.Observer) []boundary {
 	var list []boundary
 	if t.verb == "always" || t.verb == "never" {
 		list = append(list, boundary{at: t.window.From, fire: func(now time.Duration) { t.opens(o, now) }})
 	}
 	if !t.endless {
-		// An act at the very end of an always' or never's window is not in it any more: always up until the crash at
-		// 1m.
+		// The window of "always" and "never" excludes events at its end time, so a machine that crashes at 1m was "always
+		// up" from 0s to 1m.
 		before := (t.verb == "always" || t.verb == "never") && t.window.To > t.window.From
 		list = append(list, boundary{at: t.window.To, before: before, fire: func(now time.Duration) { t.closes(o, now) }})
 	}

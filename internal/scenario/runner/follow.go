@@ -10,20 +10,20 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// rest has the steps of a scenario that had not run when the user typed the first command. They are left out, unless
-// the user asks for them with Follow. Then each step is typed at its time as if the user had done it, so it is saved
-// and replayed like any other command.
+// remainingSteps holds the scenario steps that had not run when the user typed the first command. They are skipped
+// unless the user enables them with SetStepsContinue. Each step is then entered at its time as if the user had typed
+// it, so it is saved and replayed like any other command.
 type rest struct {
 	steps    []scenario.Step
 	follows  bool
-	previous *Typed        // the step before steps[0]; nil: there is none
-	free     bool          // steps[0] does not wait until that has ended
-	since    time.Duration // when steps[0] begins to wait, if there is no previous step
-	holds    func() bool   // the condition that steps[0] waits for; nil: it does not wait for one yet
-	until    time.Duration // when it stops waiting for the condition
+	previous *Typed        // the step that precedes steps[0], or nil if there is none
+	free     bool          // true if steps[0] need not wait for the previous step to finish
+	since    time.Duration // the time from which the delay of steps[0] counts, if there is no previous step
+	holds    func() bool   // evaluates the "when" condition of steps[0]; nil until the wait for it has started
+	until    time.Duration // the time at which the wait for the condition times out
 }
 
-// leave separates the user's commands from the steps of the scenario.
+// detachFromScenario sets the scenario's remaining steps aside so that the user can type commands.
 func (r *Run) leave() {
 	q := r.steps
 	if r.rest == nil {
@@ -36,14 +36,14 @@ func (r *Run) leave() {
 	q.detach()
 }
 
-// Follow runs the remaining steps of the scenario as well as the user's commands, each at its time. Steps whose time
-// has passed begin at once. With false, they stop again.
+// SetStepsContinue controls whether the scenario's remaining steps run alongside the user's commands. When enabled,
+// steps whose time has passed start immediately.
 func (r *Run) Follow(on bool) { r.rest.follows, r.rest.holds = on, nil }
 
-// Follows reports whether the scenario's steps still run after the user has typed a command.
+// StepsContinue reports whether the scenario's remaining steps still run after the user has typed a command.
 func (r *Run) Follows() bool { return r.rest != nil && r.rest.follows }
 
-// LeftBehind returns the steps that will not run, because the user has typed a command.
+// SkippedSteps returns the scenario steps that will not run because the user has typed a command.
 func (r *Run) LeftBehind() []scenario.Step {
 	if r.rest == nil || r.rest.follows {
 		return nil
@@ -51,7 +51,7 @@ func (r *Run) LeftBehind() []scenario.Step {
 	return r.rest.steps
 }
 
-// Coming returns the steps that are still to run, with the time of the first if it is known.
+// UpcomingSteps returns the steps that have yet to run. The first one has its start time set, if that is known.
 func (r *Run) Coming() []scenario.Step {
 	if r.rest == nil {
 		return r.Scenario.Steps[r.steps.next:]
@@ -66,7 +66,7 @@ func (r *Run) Coming() []scenario.Step {
 	return steps
 }
 
-// NextAt returns when something happens next, since the start; ok is false if nothing ever does.
+// NextAt returns the scenario time of the next event or step. ok is false if nothing is scheduled.
 func (r *Run) NextAt() (at time.Duration, ok bool) {
 	next, more := r.Kernel.NextAt()
 	at = next.Sub(r.Start)
@@ -79,8 +79,8 @@ func (r *Run) NextAt() (at time.Duration, ok bool) {
 	return at, more
 }
 
-// next returns when the first step begins, or when its condition is not waited for any more. known is false while the
-// previous step is still running.
+// nextStartTime returns when the first remaining step starts, or when the wait for its condition times out. known is
+// false while the previous step is still running.
 func (t *rest) next(r *Run) (at time.Duration, known bool) {
 	if t == nil || !t.follows || len(t.steps) == 0 {
 		return 0, false
@@ -101,11 +101,11 @@ func (t *rest) next(r *Run) (at time.Duration, known bool) {
 		at = *s.At
 	case s.When != "":
 		if t.holds == nil {
-			t.holds, _ = r.Ask(string(s.When)) // cannot fail: it was checked
+			t.holds, _ = r.Ask(string(s.When)) // cannot fail: the condition was validated during parsing
 			t.until = r.Now() + ptr.Deref(s.Timeout, scenario.DefaultWhenTimeout)
 		}
 		if at = t.until; t.holds() {
-			at, t.holds = r.Now(), func() bool { return true } // even if it no longer holds when the step can be typed
+			at, t.holds = r.Now(), func() bool { return true } // latch the result, since the condition may be false again when the step starts
 		}
 	default:
 		at += ptr.Deref(s.After, 0)
@@ -113,7 +113,8 @@ func (t *rest) next(r *Run) (at time.Duration, known bool) {
 	return (max(at, r.Now()+1) + time.Millisecond - 1).Truncate(time.Millisecond), true
 }
 
-// follow types the next step if its time has come and nothing else happens at that time, so that it can be replayed.
+// startRemainingStep starts the next remaining step if it is due, and reports whether it consumed a step. It picks a
+// time at which nothing else happens, so that the session can be replayed exactly.
 func (r *Run) follow(next time.Duration, more bool) bool {
 	at, known := r.rest.next(r)
 	if !known || more && next <= at || len(r.boundaries) > 0 && r.boundaries[0].at <= at {
@@ -132,10 +133,10 @@ func (r *Run) follow(next time.Duration, more bool) bool {
 	r.steps.detach()
 	t.free, s.At, s.After, s.When, s.Timeout = s.Background, nil, nil, "", nil
 	session := r.Session(spec.Admin)
-	if machine, _ := session.At(); s.On == "" && machine != spec.Admin { // the user stays on their machine
+	if machine, _ := session.At(); s.On == "" && machine != spec.Admin { // use a separate shell so that the user stays logged in to their machine
 		s.On, s.Background = spec.Admin, true
 	}
-	session.Live = nil // its output is not shown as that of the user's command
+	session.Live = nil // keep the step's output out of the user's terminal
 	t.previous = r.begins(s)
 	return true
 }

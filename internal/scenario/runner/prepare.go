@@ -28,25 +28,26 @@ import (
 	"ksim/sim/shell"
 )
 
-// How long a run waits for its cluster to become ready, and then for the pods of its manifests to run.
+// How long Prepare waits for the cluster to become ready, and then for the manifests' pods to run.
 const (
 	readyWithin = 15 * time.Minute
 	podsWithin  = 5 * time.Minute
 )
 
-// lookEvery is how often Prepare looks whether the cluster is there. chosen: so that large clusters pay little for it.
+// readyPollInterval is how often Prepare checks whether the cluster is ready. A heuristic: it keeps the overhead low
+// for large clusters.
 const lookEvery = 20 * time.Millisecond
 
-// manyPods is from how many pods on Prepare looks less often. chosen: below, its looks cost less than the cluster.
+// podsPerPollInterval slows down Prepare's polling in large clusters: every this many pods add one readyPollInterval. A
+// heuristic: with fewer pods, polling costs less than the simulation itself.
 const manyPods = 1000
 
-// settleWithin is how long after the cluster is ready the administrator may turn to the manifests: a draw between 0
-// and this decides. chosen: the period of the kubelets' heartbeats, the longest of the loops that a scenario's times
-// can fall in step with. Without it every run would meet the node monitor and the heartbeats in the same phase, and
-// how long a death goes unnoticed would hardly spread.
+// maxStartJitter bounds a random delay between the cluster becoming ready and the manifests being applied. Without it,
+// every run would hit the node monitor and the heartbeats in the same phase, and failure detection times would barely
+// vary. A heuristic: it equals the kubelet heartbeat period, the longest loop with which a scenario could synchronize.
 const settleWithin = 10 * time.Second
 
-// placeFiles puts the scenario's files and manifests on the machines' disks.
+// writeFiles writes the scenario's files and manifests to the machines' disks.
 func (r *Run) placeFiles() error {
 	for _, machine := range slices.Sorted(maps.Keys(r.Scenario.Files)) {
 		files := r.Scenario.Files[machine]
@@ -66,10 +67,10 @@ func (r *Run) placeFiles() error {
 	return nil
 }
 
-// Prepare brings the run to time zero: the cluster is ready, the manifests are applied, and each of their pods runs or
-// has been found unschedulable, or five minutes have passed since.
+// Prepare advances the run to time zero of the scenario: the cluster is ready, the manifests are applied, and each of
+// their pods is running or unschedulable. It waits at most five minutes for those pods.
 func (r *Run) Prepare() error {
-	r.Start = sim.Time(1 << 62) // not known yet: times before it are negative
+	r.Start = sim.Time(1 << 62) // placeholder until time zero is known, so that all earlier times are negative
 	if err := r.until(readyWithin, r.notReady); err != nil {
 		return err
 	}
@@ -108,7 +109,8 @@ func (r *Run) Prepare() error {
 	return nil
 }
 
-// until runs the simulation until missing returns nothing, at most within.
+// waitUntilReady runs the simulation until missing returns an empty list. It returns a *StuckError if that takes longer
+// than within.
 func (r *Run) until(within time.Duration, missing func() []string) error {
 	begin := r.Kernel.Now()
 	deadline := begin.Add(within)
@@ -126,7 +128,7 @@ func (r *Run) until(within time.Duration, missing func() []string) error {
 			return err
 		}
 		if total := r.world.Changes().Total; total != seen && r.Kernel.Now() >= next {
-			// A look goes over all pods.
+			// Each poll scans all pods, so poll less often when there are many.
 			seen, next = total, r.Kernel.Now().Add(lookEvery*time.Duration(1+len(r.world.Objects(api.Pods))/manyPods))
 			lacks = missing()
 		}
@@ -134,8 +136,8 @@ func (r *Run) until(within time.Duration, missing func() []string) error {
 	return nil
 }
 
-// settle lets the cluster run for a moment, at most settleWithin, and then until it is ready, should it not be so any
-// more.
+// applyStartJitter runs the cluster for a random time of up to maxStartJitter, and then waits until it is ready again
+// if necessary.
 func (r *Run) settle() error {
 	if err := r.play(r.Kernel.Now().Add(r.Kernel.Rand("scenario").Between(0, settleWithin))); err != nil {
 		return err
@@ -143,7 +145,7 @@ func (r *Run) settle() error {
 	return r.until(readyWithin, r.notReady)
 }
 
-// play runs all events up to a time.
+// runEventsUntil executes all simulation events up to and including the given kernel time.
 func (r *Run) play(to sim.Time) error {
 	for at, more := r.Kernel.NextAt(); more && at <= to; at, more = r.Kernel.NextAt() {
 		if _, err := r.Kernel.Step(); err != nil {
@@ -156,8 +158,8 @@ func (r *Run) play(to sim.Time) error {
 	return nil
 }
 
-// awaitClock lets the cluster run until the time of the scenario's clock. late: that had passed already, so the
-// simulation begins anew, earlier.
+// awaitClock runs the cluster until the wall-clock time that the scenario specifies as its start. If that time has
+// already passed, it restarts the simulation with a longer lead time and returns late as true.
 func (r *Run) awaitClock() (late bool, err error) {
 	if r.Scenario.Cluster.Clock.IsZero() {
 		return false, nil
@@ -172,7 +174,8 @@ func (r *Run) awaitClock() (late bool, err error) {
 	return false, r.Kernel.RunUntil(r.lead)
 }
 
-// apply has the administrator apply the manifests with kubectl, those that use new kinds when these are there.
+// applyManifests applies the scenario's manifests with kubectl on the admin machine. After a manifest with
+// CustomResourceDefinitions, it waits until they are established.
 func (r *Run) apply() error {
 	session := shell.NewSession(r.Cluster, spec.Admin)
 	var applying sim.EventID
@@ -203,10 +206,11 @@ func (r *Run) apply() error {
 	return nil
 }
 
-// webhookRetry is how long the administrator waits for a webhook of the manifests before applying them again. chosen.
+// webhookRetryInterval is how long to wait before reapplying manifests that failed because a webhook was not ready. The
+// value is arbitrary.
 const webhookRetry = 10 * time.Second
 
-// applyPatiently repeats commands that fail because a webhook does not answer yet, as installation guides advise.
+// applyWithRetry retries a script that fails because a webhook is not responding yet, as installation guides recommend.
 func (r *Run) applyPatiently(session *shell.Session, script string, cause sim.EventID) error {
 	for deadline := r.Kernel.Now().Add(podsWithin); ; {
 		err := r.typeIn(session, script, cause)
@@ -219,12 +223,12 @@ func (r *Run) applyPatiently(session *shell.Session, script string, cause sim.Ev
 	}
 }
 
-// maxNoted is how long the annotations of an object may be (TotalAnnotationSizeLimitB, apimachinery
+// maxAnnotationBytes is the maximum total size of an object's annotations (TotalAnnotationSizeLimitB in apimachinery
 // pkg/api/validation).
 const maxNoted = 256 << 10
 
-// tooLongToNote reports whether a text has an object that kubectl apply cannot keep in an annotation, as it does unless
-// the server applies it.
+// needsServerSideApply reports whether a manifest contains an object too large for the last-applied-configuration
+// annotation of client-side apply.
 func tooLongToNote(text string) bool {
 	if len(text) < maxNoted {
 		return false
@@ -234,12 +238,12 @@ func tooLongToNote(text string) bool {
 			return false
 		}
 		compact, err := yaml.YAMLToJSON([]byte(document))
-		return err == nil && len(compact) >= maxNoted-1000 // the annotation has its own name, too
+		return err == nil && len(compact) >= maxNoted-1000 // leave room for the annotation's key
 	})
 }
 
-// typeIn types a script that belongs to the preparation and waits for its end. Errors: RefusedError,
-// StuckError.
+// runSetupScript runs a shell script during preparation and waits for it to finish. It returns a *RefusedError if the
+// script fails and a *StuckError if it times out.
 func (r *Run) typeIn(session *shell.Session, script string, cause sim.EventID) error {
 	var result *shell.Result
 	r.Kernel.Outside(func() {
@@ -261,7 +265,7 @@ func (r *Run) typeIn(session *shell.Session, script string, cause sim.EventID) e
 	return nil
 }
 
-// kindsToCome lists the CustomResourceDefinitions whose kinds API servers do not serve yet.
+// pendingCRDs describes the CustomResourceDefinitions that are not yet established.
 func (r *Run) kindsToCome() []string {
 	var lacks []string
 	for _, obj := range r.world.Objects(api.CustomResourceDefinitions) {
@@ -273,10 +277,11 @@ func (r *Run) kindsToCome() []string {
 	return lacks
 }
 
-// podsToCome says what the manifests' pods lack: that there are all, and that each runs or was found unschedulable.
+// pendingManifestPods describes a pod of the manifests that is missing or is neither running nor unschedulable. It
+// returns nil if there is none.
 func (r *Run) podsToCome() []string {
 	pods := r.world.Objects(api.Pods)
-	if len(pods) < r.enough { // however many of them are the manifests'
+	if len(pods) < r.enough { // fast path: too few pods exist in total, whoever owns them
 		return []string{r.lacking}
 	}
 	owned := r.podsByOwner(pods)
@@ -296,7 +301,7 @@ func (r *Run) podsToCome() []string {
 	return []string{r.lacking}
 }
 
-// bundled returns the objects of the manifests as they stand in etcd now.
+// currentManifestObjects returns the manifests' objects as they are currently stored in etcd.
 func (r *Run) bundled() []api.Object {
 	there, read := map[scenario.ObjectRef]api.Object{}, map[*api.Resource]bool{}
 	var all []api.Object
@@ -314,17 +319,17 @@ func (r *Run) bundled() []api.Object {
 	return all
 }
 
-// podTally is what there is of an object's pods.
+// podCounts summarizes the existing pods of one workload.
 type podTally struct {
 	found         int
-	waits         string // one that neither runs nor was found unschedulable
-	unschedulable bool   // one was
+	waits         string // name of a pod that is neither running nor unschedulable, if any
+	unschedulable bool   // true if any of the pods is unschedulable
 }
 
-// podsByOwner counts pods by the UID of the workload that they belong to, directly or through a ReplicaSet, and bare
-// pods by their own.
+// podsByOwner counts pods by the UID of the workload that owns them, directly or through a ReplicaSet. A bare pod is
+// counted under its own UID.
 func (r *Run) podsByOwner(pods []api.Object) map[types.UID]podTally {
-	above := map[types.UID]types.UID{} // of ReplicaSets: their Deployments
+	above := map[types.UID]types.UID{} // maps each ReplicaSet's UID to its Deployment's UID
 	for _, set := range r.world.Objects(api.ReplicaSets) {
 		if owner := metav1.GetControllerOfNoCopy(set); owner != nil {
 			above[set.GetUID()] = owner.UID
@@ -355,7 +360,7 @@ func (r *Run) podsByOwner(pods []api.Object) map[types.UID]podTally {
 	return owned
 }
 
-// wantedPods returns how many pods an object of the manifests is to have.
+// desiredPods returns how many pods an object in the manifests should have.
 func wantedPods(obj api.Object, tally podTally) int {
 	switch obj := obj.(type) {
 	case *corev1.Pod:
@@ -365,7 +370,7 @@ func wantedPods(obj api.Object, tally podTally) int {
 	case *appsv1.ReplicaSet:
 		return int(ptr.Deref(obj.Spec.Replicas, 1))
 	case *appsv1.StatefulSet:
-		if tally.unschedulable { // it makes no further pod before this one runs
+		if tally.unschedulable { // a StatefulSet creates no further pods until the unschedulable one runs
 			return 0
 		}
 		return int(ptr.Deref(obj.Spec.Replicas, 1))
@@ -373,7 +378,7 @@ func wantedPods(obj api.Object, tally podTally) int {
 		return int(ptr.Deref(obj.Spec.Replicas, 1))
 	case *appsv1.DaemonSet:
 		if obj.Status.ObservedGeneration < obj.Generation {
-			return tally.found + 1 // its controller has not said how many
+			return tally.found + 1 // keep waiting until the controller reports the desired number
 		}
 		return int(obj.Status.DesiredNumberScheduled)
 	case *batchv1.Job:
@@ -386,7 +391,7 @@ func settled(pod *corev1.Pod) bool {
 	return pod.Status.Phase != corev1.PodPending && pod.Status.Phase != "" || unschedulable(pod)
 }
 
-// unschedulable reports whether the scheduler has refused a pod, or its gates keep it from being looked at.
+// isUnschedulable reports whether the scheduler has rejected a pod or scheduling gates are blocking it.
 func unschedulable(pod *corev1.Pod) bool {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
@@ -396,7 +401,7 @@ func unschedulable(pod *corev1.Pod) bool {
 	return false
 }
 
-// summary says in a line how the cluster stands at time zero.
+// summary returns a one-line description of the cluster's leaders at time zero.
 func (r *Run) summary() string {
 	text := "etcd led by " + r.world.Etcd().Leader
 	for _, component := range condition.Components() {

@@ -12,7 +12,8 @@ import (
 	"ksim/sim/shell"
 )
 
-// awaitRestored waits until the pods of a cluster that existed elsewhere run and are ready, or cannot be.
+// awaitRestored waits until the pods of a cluster copied from a dump are ready or the wait times out, and then creates
+// the dump's webhooks.
 func (r *Run) awaitRestored() error {
 	if r.Scenario.Dump == nil {
 		return nil
@@ -32,7 +33,7 @@ func (r *Run) awaitRestored() error {
 	return r.restoreWebhooks()
 }
 
-// restoreWebhooks creates the webhook configurations of the other cluster, once requests to Services get through.
+// restoreWebhooks creates the copied cluster's webhook configurations, after waiting for Services to become reachable.
 func (r *Run) restoreWebhooks() error {
 	if r.Scenario.Dump.Webhooks == nil {
 		return nil
@@ -47,7 +48,7 @@ func (r *Run) restoreWebhooks() error {
 	return r.typeIn(shell.NewSession(r.Cluster, spec.Admin), "kubectl create -f "+file, 0)
 }
 
-// notReadyPods names a pod that has a node and is not ready yet.
+// notReadyPods describes the first scheduled pod that is not ready yet, or returns nil if there is none.
 func (r *Run) notReadyPods() []string {
 	for _, obj := range r.world.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)

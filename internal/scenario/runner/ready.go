@@ -15,8 +15,8 @@ import (
 	"ksim/sim/shell"
 )
 
-// notReady lists what the cluster lacks: machines that have booted, an etcd leader, ready API servers, held locks,
-// ready nodes.
+// unmetReadinessChecks describes what keeps the cluster from being ready. It checks, in order, for booted machines, an
+// etcd leader, ready API servers, elected component leaders and Ready nodes.
 func (r *Run) notReady() []string {
 	for _, m := range r.world.Machines() {
 		if !r.Cluster.Machine(m.Name).Booted() {
@@ -64,7 +64,7 @@ func (r *Run) notReady() []string {
 	return lacks
 }
 
-// elects reports whether a component takes part in leader election.
+// usesLeaderElection reports whether leader election is enabled for a component.
 func (r *Run) elects(component string) bool {
 	for _, f := range r.Scenario.Spec.Flags[component] {
 		if f.Name == "leader-elect" && f.Value == "false" {
@@ -74,9 +74,8 @@ func (r *Run) elects(component string) bool {
 	return true
 }
 
-// prepareSystemPods installs kubeadm's add-ons where the scenario wants them, and waits until all system pods are there
-// and ready, as an administrator finds them on a good day. A scenario's own files may keep some from that, so it waits
-// at most podsWithin.
+// prepareSystemPods installs kubeadm's add-ons if the scenario enables them, and waits until all system pods are ready.
+// A scenario's files may prevent that, so it gives up without error after podsReadyTimeout.
 func (r *Run) prepareSystemPods() error {
 	if r.Scenario.Spec.Addons {
 		if err := r.installAddons(); err != nil {
@@ -90,7 +89,7 @@ func (r *Run) prepareSystemPods() error {
 	return nil
 }
 
-// installAddons has kubeadm install CoreDNS and kube-proxy, on the first control plane.
+// installAddons runs kubeadm on the first control plane node to install CoreDNS and kube-proxy.
 func (r *Run) installAddons() error {
 	var installing sim.EventID
 	first := r.Scenario.Spec.FirstControlPlane()
@@ -103,15 +102,15 @@ func (r *Run) installAddons() error {
 		command = "kubeadm alpha phase addon all"
 	}
 	command += " --control-plane-endpoint " + r.Scenario.Spec.ProxyEndpoint() + " --pod-network-cidr 10.244.0.0/16"
-	if lb := r.Scenario.Spec.LoadBalancer; lb != nil && lb.Hairpin == spec.HairpinFails { // some connections time out
+	if lb := r.Scenario.Spec.LoadBalancer; lb != nil && lb.Hairpin == spec.HairpinFails { // retry, because hairpin connections through the load balancer time out
 		command = "until " + command + "; do sleep 1; done"
 	}
 	return r.typeIn(shell.NewSession(r.Cluster, first), command, installing)
 }
 
-// systemPodsToCome names the first pods of the control plane or of the add-ons that are missing or not ready.
+// pendingSystemPods describes the first control plane or add-on pods that are missing or not ready.
 func (r *Run) systemPodsToCome() []string {
-	ready := map[string]int{} // by name, or by the workload's label
+	ready := map[string]int{} // ready pod counts, keyed by pod name and by k8s-app label
 	for _, obj := range r.world.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
 		if pod.Namespace == metav1.NamespaceSystem && isReady(pod) {

@@ -18,16 +18,16 @@ import (
 	"ksim/sim"
 )
 
-// The verdicts.
+// Verdicts of a run or an expectation.
 const (
 	Pass = "pass"
 	Fail = "fail"
-	// Open is the verdict of an expectation that a run which was ended early did not decide, and that of a run
-	// which is not judged.
+	// Undecided is the verdict of an expectation that was still pending when the run was stopped early, and of a run
+	// whose expectations are not checked.
 	Open = "open"
 )
 
-// Result is how a run went. Its JSON is the interface of ksim run -o json.
+// Result is the outcome of a scenario run. Its JSON form is the output of "ksim run -o json".
 type Result struct {
 	Scenario     string              `json:"scenario"`
 	Seed         uint64              `json:"seed"`
@@ -40,14 +40,14 @@ type Result struct {
 	Traffic      []TrafficResult     `json:"traffic"`
 	Guidance     []Crossing          `json:"guidance,omitempty"`
 	Events       []EventResult       `json:"events"`
-	// Obstacle is set if the run could not begin: a *StuckError or a *RefusedError.
+	// SetupError is a *StuckError or *RefusedError if the run could not start, and nil otherwise.
 	Obstacle error `json:"-"`
 }
 
-// Seconds is a time or length of virtual time; in JSON a number of seconds, with at most microseconds.
+// Seconds is a virtual time or duration that is encoded in JSON as a number of seconds, with microsecond precision.
 type Seconds time.Duration
 
-// MarshalJSON writes the number with one decimal at least and six at most.
+// MarshalJSON encodes the duration as seconds with one to six decimal places.
 func (s Seconds) MarshalJSON() ([]byte, error) {
 	text := fmt.Sprintf("%.6f", time.Duration(s).Round(time.Microsecond).Seconds())
 	for text[len(text)-1] == '0' && text[len(text)-2] != '.' {
@@ -59,14 +59,14 @@ func (s Seconds) MarshalJSON() ([]byte, error) {
 	return []byte(text), nil
 }
 
-// UnmarshalJSON reads what MarshalJSON has written.
+// UnmarshalJSON decodes a duration from a JSON number of seconds.
 func (s *Seconds) UnmarshalJSON(text []byte) error {
 	d, err := time.ParseDuration(string(text) + "s")
 	*s = Seconds(d)
 	return err
 }
 
-// inSeconds is the JSON of a structure whose times are numbers of seconds there.
+// marshalWithSeconds encodes a struct as JSON, with each time.Duration field written as a number of seconds.
 func inSeconds(v any) ([]byte, error) {
 	from, seconds := reflect.ValueOf(v), reflect.TypeFor[Seconds]()
 	fields := reflect.VisibleFields(from.Type())
@@ -81,38 +81,38 @@ func inSeconds(v any) ([]byte, error) {
 	}
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false) // whoever writes the whole decides
+	encoder.SetEscapeHTML(false) // leave HTML escaping to the outer encoder
 	err := encoder.Encode(to.Interface())
 	return text.Bytes(), err
 }
 
-// StepResult is a step that was run.
+// StepResult is the outcome of one executed scenario step.
 type StepResult struct {
 	Name    string        `json:"name"`
 	T       time.Duration `json:"t"`
 	Command string        `json:"command" text:"lines"`
-	Exit    int           `json:"exit"` // -1: it had not ended when the run did
+	Exit    int           `json:"exit"` // exit status; -1 if the step was still running when the run ended
 	Stdout  string        `json:"stdout" text:"lines"`
 	Stderr  string        `json:"stderr" text:"lines"`
-	// Screen is what a terminal showed, both streams in the order of time: a text for each command of the script.
+	// Screen holds the terminal output of each command in the script, with stdout and stderr interleaved in time order.
 	Screen []string `json:"-" text:"lines"`
-	// Event is the step's event in the trace; Ended when it ended.
+	// Event is the step's event in the trace. Ended is the scenario time at which the step finished.
 	Event  sim.EventID   `json:"-"`
 	Ended  time.Duration `json:"-"`
-	Failed string        `json:"-"` // why it did not go as it should; "" if it did
+	Failed string        `json:"-"` // why the step did not behave as expected; empty if it did
 	// FailedCommands are the top-level commands of the script whose exit status was not 0.
 	FailedCommands []string `json:"-"`
-	// Line is the step's line in the scenario's file. It identifies the step in runs with different settings.
+	// Line is the step's line number in the scenario file. It identifies the step across runs with different settings.
 	Line int `json:"-"`
 }
 
-// MarshalJSON writes times in seconds.
+// MarshalJSON encodes the step result with its times in seconds.
 func (s StepResult) MarshalJSON() ([]byte, error) { return inSeconds(s) }
 
-// FirstLine is the first line of the command.
+// FirstLine returns the first line of the step's command.
 func (s *StepResult) FirstLine() string { return scenario.FirstLine(s.Command) }
 
-// Headline is what a reader should understand of the step: its name; "" if it has none but its command.
+// Headline returns the step's name for use as a heading, or "" if the name is just the first line of its command.
 func (s *StepResult) Headline() string {
 	if s.Name == strings.ReplaceAll(s.FirstLine(), "\t", " ") {
 		return ""
@@ -120,96 +120,98 @@ func (s *StepResult) Headline() string {
 	return s.Name
 }
 
-// ExpectationResult is the verdict on an expectation.
+// ExpectationResult is the outcome of one expectation.
 type ExpectationResult struct {
 	Name    string        `json:"name"`
 	Verdict string        `json:"verdict"`
-	T       time.Duration `json:"t"` // when it was decided
+	T       time.Duration `json:"t"` // the scenario time at which the expectation was decided
 	Detail  string        `json:"detail"`
-	// Becoming is set where T is a measured figure: when an eventually became true.
+	// IsMeasurement is true if T is a measured value: the time at which an "eventually" condition became true.
 	Becoming bool `json:"-"`
-	// Last is how many steps had begun when a change of the cluster decided it; 0 if none had.
+	// StepsStarted is the number of steps that had started when a state change decided the expectation, or 0.
 	Last int `json:"-"`
-	// Seen is the end of Detail where that says only with which value a condition held, as it should.
+	// PassingValue is the suffix of Detail that only shows the value with which a condition held as expected.
 	Seen string `json:"-"`
-	// Saw says in words what there was in place of what was wanted, in a drill; "" if Detail says it best.
+	// Saw describes the actual cluster state when a drill's expectation failed. It is empty if Detail already explains
+	// the failure.
 	Saw string `json:"-"`
-	// Event is the one by which the condition came to hold, if Options.Causes asks for it; 0: it has held since before
-	// the start, or does not hold.
+	// Event is the trace event that made the condition true, if Options.TraceCauses is set. It is 0 if the condition held
+	// from the start or does not hold.
 	Event sim.EventID `json:"-"`
-	// OfStep is set where it says what went wrong with a step that ran, which has it in Failed, too.
+	// IsStepFailure is true if this result reports a failed step. The same text is then in that step's Failed field.
 	OfStep bool `json:"-"`
 }
 
-// MarshalJSON writes times in seconds.
+// MarshalJSON encodes the expectation result with its time in seconds.
 func (e ExpectationResult) MarshalJSON() ([]byte, error) { return inSeconds(e) }
 
-// Evidence is Detail without the value with which a condition held.
+// Evidence returns Detail without the PassingValue suffix.
 func (e *ExpectationResult) Evidence() string { return strings.TrimSuffix(e.Detail, e.Seen) }
 
-// TrafficResult is what a probe met.
+// TrafficResult holds the request counts, latencies and outages that one probe observed.
 type TrafficResult struct {
 	Name          string        `json:"name"`
 	OK            int           `json:"ok"`
 	Failed        int           `json:"failed"`
-	Late          int           `json:"late"` // of those that went well
+	Late          int           `json:"late"` // number of successful requests that took longer than LateAfter
 	LongestOutage time.Duration `json:"longestOutage"`
-	P50           time.Duration `json:"p50"` // of the requests that succeeded; 0 if none did
+	P50           time.Duration `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
 	P90           time.Duration `json:"p90"`
 	P99           time.Duration `json:"p99"`
 	Max           time.Duration `json:"max"`
-	Times         Times         `json:"-" text:"-"` // from which the percentiles come
-	Service       string        `json:"-"`          // that it asks; "": the API
-	API           string        `json:"-"`          // what it asks the API for: write, read, repair, schedule
-	From          string        `json:"-"`          // the machine that its requests come from
-	Every         time.Duration `json:"-"`          // how often one is sent
+	Times         Times         `json:"-" text:"-"` // the histogram from which the percentiles are computed
+	Service       string        `json:"-"`          // the probed Service; empty for an API probe
+	API           string        `json:"-"`          // the kind of API probe: write, read, repair, schedule or heartbeat
+	From          string        `json:"-"`          // the machine that sends the requests
+	Every         time.Duration `json:"-"`          // the interval between requests
 	LateAfter     time.Duration `json:"-"`          // how long a request may take before it counts as late
-	Spells        []Spell       `json:"-"`          // when requests failed
+	Spells        []Spell       `json:"-"`          // the intervals during which requests failed
 }
 
-// MarshalJSON writes times in seconds.
+// MarshalJSON encodes the probe result with its times in seconds.
 func (t TrafficResult) MarshalJSON() ([]byte, error) { return inSeconds(t) }
 
-// Spell is a time when requests of a probe failed, all of them or some.
+// Outage is an interval during which some or all of a probe's requests failed.
 type Spell struct {
-	From time.Duration // when the first that failed was sent
-	// To is when the first of those was sent that went well again; the end of the run if it was not seen to end (Open).
+	From time.Duration // when the first failed request was sent
+	// To is when the first request was sent that succeeded after the outage. If Ongoing is true, the outage did not end
+	// and To is the end of the run.
 	To           time.Duration
 	Open         bool
 	Sent, Failed int
-	Gap          time.Duration // the longest time between two requests that went well
-	Failures     []Failure     // in the order in which they came first
-	Seconds      []Requests    // of each second since From
+	Gap          time.Duration // the longest time between two successful requests
+	Failures     []Failure     // the kinds of failure, in order of first occurrence
+	Seconds      []Requests    // request counts for each second since From
 
-	began, ended sim.EventID // causes
+	began, ended sim.EventID // the trace events that caused the outage to start and to end
 }
 
-// Requests are how many of a probe's requests were sent in a time, and how many of those failed.
+// RequestCounts holds how many requests a probe sent during one second, and how many of them failed.
 type Requests struct {
 	Sent, Failed uint16
-	Cause        sim.EventID // of the last failure
+	Cause        sim.EventID // the trace event that caused the last failure
 }
 
-// Failure is a way in which requests failed.
+// Failure counts the requests that failed with the same error against the same machine.
 type Failure struct {
-	What    string // connection refused
-	Machine string // that it was sent to, "" if that is not known or says nothing
+	What    string // the error, such as "connection refused"
+	Machine string // the machine that the requests were sent to; empty if unknown or irrelevant
 	Count   int
 }
 
-// second returns the index in Seconds of a time, or of the last second before it.
+// bucketIndex returns the index in PerSecond for the given time, or the last index if the time is later.
 func (s *Spell) second(at time.Duration) int {
 	return min(int((at-s.From)/time.Second), len(s.Seconds)-1)
 }
 
-// Down reports whether no request succeeds any more at a time in the spell, and since when. Where only a part of the
-// requests fails, several in a row do so by chance. So many must fail that this is unlikely.
+// TotalSince reports whether all requests are failing at the given time, and since when. During a partial outage
+// several consecutive requests may fail by chance, so the streak must be long enough to make that unlikely.
 func (s *Spell) Down(at time.Duration) (since time.Duration, down bool) {
-	const byChance = 0.001 // chosen: less than once in a quarter of an hour of such requests
+	const byChance = 0.001 // A heuristic: a false positive less than once in 15 minutes of partial outage.
 	failing := 0
 	for i := s.second(at); i >= 0; i-- {
 		if r := s.Seconds[i]; r.Sent > r.Failed {
-			share := float64(s.Failed-failing+1) / float64(s.Sent-failing+1) // before; +1: a few say little
+			share := float64(s.Failed-failing+1) / float64(s.Sent-failing+1) // the failure rate before the streak, plus 1 to smooth small samples
 			return s.From + time.Duration(i+1)*time.Second, math.Pow(share, float64(failing)) < byChance
 		}
 		failing += int(s.Seconds[i].Failed)
@@ -217,14 +219,15 @@ func (s *Spell) Down(at time.Duration) (since time.Duration, down bool) {
 	return s.From, true
 }
 
-// Fails reports whether requests fail around a time: a slow answer may hold a spell open long after the last failure.
+// IsFailingAt reports whether any request failed shortly before or after the given time. A slow response can keep an
+// outage open long after its last failure.
 func (s *Spell) Fails(at time.Duration) bool {
-	const lately = 10 * time.Second // chosen: people still think of it
+	const lately = 10 * time.Second // A heuristic: a failure this recent is still fresh in a viewer's mind.
 	_, failed := s.Between(at-lately, s.To)
 	return failed > 0
 }
 
-// Cause is that of the last failure up to a time; 0: it is not known.
+// CauseAt returns the trace event that caused the last failure up to the given time, or 0 if it is unknown.
 func (s *Spell) Cause(at time.Duration) sim.EventID {
 	for i := s.second(at); i >= 0; i-- {
 		if s.Seconds[i].Failed > 0 {
@@ -234,7 +237,8 @@ func (s *Spell) Cause(at time.Duration) sim.EventID {
 	return 0
 }
 
-// Between counts the requests that were sent in the seconds between two times, and those that failed.
+// CountBetween returns how many requests were sent between two times and how many of them failed, at a granularity of
+// one second.
 func (s *Spell) Between(from, to time.Duration) (sent, failed int) {
 	for i := int(max(from-s.From, 0) / time.Second); i <= s.second(max(to, s.From)); i++ {
 		sent, failed = sent+int(s.Seconds[i].Sent), failed+int(s.Seconds[i].Failed)
@@ -242,7 +246,7 @@ func (s *Spell) Between(from, to time.Duration) (sent, failed int) {
 	return sent, failed
 }
 
-// EventResult is an event of the trace.
+// EventResult is the JSON form of one trace event.
 type EventResult struct {
 	Seq       uint64  `json:"seq"`
 	T         Seconds `json:"t"`
@@ -254,12 +258,12 @@ type EventResult struct {
 	Message   string  `json:"message"`
 }
 
-// Events converts a trace: all of it, or all but what repeats while all is well (heartbeats, renewals) unless that
-// caused something else, so that every cause named is there. Times are since start.
+// EventResults converts a trace to its JSON form, with times relative to start. Unless all is set, routine events such
+// as heartbeats and Lease renewals are omitted, except where they are the cause of an included event.
 func Events(trace *sim.Trace, start sim.Time, all bool) []EventResult {
 	events := trace.Events()
 	keep := make([]bool, len(events)+1)
-	for i := len(events) - 1; i >= 0; i-- { // causes come before their effects
+	for i := len(events) - 1; i >= 0; i-- { // iterate backward, because causes precede their effects
 		e := &events[i]
 		if all || e.Level != sim.Routine {
 			keep[e.Seq] = true
@@ -280,23 +284,23 @@ func Events(trace *sim.Trace, start sim.Time, all bool) []EventResult {
 	return kept
 }
 
-// StuckError says that a cluster never became ready.
+// StuckError reports that a cluster did not become ready in time.
 type StuckError struct {
 	After   time.Duration
-	Missing []string // what it waits for
+	Missing []string // the readiness checks that were still unmet
 }
 
 func (e *StuckError) Error() string {
 	return fmt.Sprintf("stuck: the cluster is not ready after %s: %s", scenario.Duration(e.After), strings.Join(e.Missing, "; "))
 }
 
-// RefusedError says that the cluster did not take the scenario's manifests.
+// RefusedError reports that the cluster rejected the scenario's manifests.
 type RefusedError struct{ Said string }
 
 func (e *RefusedError) Error() string { return "the manifests cannot be applied: " + e.Said }
 
-// GiveUp returns the Result of a run that could not begin, from the error of Prepare: the cluster never became ready,
-// or refused the manifests. It returns nil for any other error: then the simulator has failed.
+// SetupFailureResult converts a *StuckError or *RefusedError from Prepare into a failed Result. It returns nil for any
+// other error, which indicates a simulator failure.
 func (r *Run) GiveUp(err error) *Result {
 	var stuck *StuckError
 	var refused *RefusedError
@@ -318,15 +322,16 @@ func (r *Run) GiveUp(err error) *Result {
 	return result
 }
 
-// Answer is the right answer to a question.
+// Answer is the correct answer to a scenario's quiz question.
 type Answer struct {
-	Choice int           // from 1; 0: the answer is a time
-	Time   time.Duration // measured from the start of the question's step
-	// Shown is the expectation that shows the answer; nil: the question names none.
+	Choice int           // 1-based number of the correct choice; 0 if the answer is a duration
+	Time   time.Duration // the measured duration, counted from the start of the question's step
+	// Shown is the result of the expectation that demonstrates the answer, or nil if the question names none.
 	Shown *ExpectationResult
 }
 
-// AnswerTo returns the right answer to a question, as a run shows it. Its error says why the run does not show it.
+// AnswerTo returns the correct answer to a question according to this run. It returns an error if the run does not
+// confirm the answer.
 func (result *Result) AnswerTo(q *scenario.Question) (Answer, error) {
 	answer := Answer{Choice: ptr.Deref(q.Answer, 0)}
 	name := cmp.Or(q.Measured, q.Shown)
@@ -334,7 +339,7 @@ func (result *Result) AnswerTo(q *scenario.Question) (Answer, error) {
 		return answer, nil
 	}
 	i := slices.IndexFunc(result.Expectations, func(e ExpectationResult) bool { return e.Name == name })
-	if i < 0 { // the run could not begin
+	if i < 0 { // the run failed during setup
 		return answer, fmt.Errorf("%q was not judged", name)
 	}
 	answer.Shown = &result.Expectations[i]

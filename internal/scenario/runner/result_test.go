@@ -9,8 +9,8 @@ import (
 	"ksim/internal/scenario"
 )
 
-// A question is answered by the run: a choice is right only while the expectation that shows it holds, and a measured
-// time counts from the start of the question's step.
+// An answer must be backed by the run: a choice is correct only if its expectation passed, and a measured time counts
+// from the start of the question's step.
 func TestAnswersAreThoseThatTheRunShows(t *testing.T) {
 	run := &Result{
 		Steps: []StepResult{{Name: "crash", T: time.Minute}, {Name: "return", T: 8 * time.Minute}},
@@ -18,7 +18,7 @@ func TestAnswersAreThoseThatTheRunShows(t *testing.T) {
 			{Name: "replaced", Verdict: Fail, T: 400 * time.Second, Detail: "not by 6:40"}},
 	}
 	third := 3
-	for name, c := range map[string]struct { // any order: each by itself
+	for name, c := range map[string]struct { // any order: each test case is independent
 		question scenario.Question
 		choice   int
 		time     time.Duration

@@ -21,40 +21,43 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Builder makes a cluster in a kernel: all machines powered on at virtual time 0. Errors: the spec cannot be built.
+// Builder creates a cluster in the given kernel, with all machines powered on at virtual time 0. It returns an error if
+// the spec cannot be built.
 type Builder func(k *sim.Kernel, s *spec.Cluster) (shell.Cluster, error)
 
-// Options say how to run a scenario.
+// Options configures how a scenario is run.
 type Options struct {
-	Seed  *uint64       // nil: the scenario's
-	Until time.Duration // ends the run early; 0: not
-	Build Builder       // nil: Build
-	// Progress is called every thousand events or so with the time since the start, negative before it; false ends the
-	// run with ErrInterrupted. nil: none.
+	Seed  *uint64       // the random seed; nil uses the scenario's seed
+	Until time.Duration // if nonzero, the scenario time at which the run stops early
+	Build Builder       // creates the cluster; nil uses the Build function
+	// Progress, if set, is called about every thousand events with the scenario time, which is negative during setup.
+	// Returning false aborts the run with ErrInterrupted.
 	Progress func(t time.Duration) bool
-	// Quiet leaves the events out of the Result.
+	// OmitEvents leaves the trace events out of the Result.
 	Quiet bool
-	// AllEvents puts every event of the trace into the Result, not only the story with its causes.
+	// AllEvents includes every trace event in the Result, even routine ones.
 	AllEvents bool
-	// Causes finds out for every expectation by which event it came to hold.
+	// TraceCauses records, for each expectation, the trace event that made its condition true.
 	Causes bool
-	// Examined gives the cluster a machine for the examiner: probes without from run there, and so may a Part.
+	// WithExaminer adds an examiner machine for grading a drill. Probes without a "from" machine run on it, as do the
+	// steps of a Phase that sets OnExaminer.
 	Examined bool
-	// Probed, if set, is called for each request of a probe once its outcome is known.
+	// OnProbeResult, if set, is called for each probe request once its outcome is known.
 	Probed func(name string, sent, took time.Duration, ok bool)
 }
 
-// ErrInterrupted is the error of a run that Progress ended.
+// ErrInterrupted is returned when Options.Progress aborts a run.
 var ErrInterrupted = errors.New("interrupted")
 
-// Run is a scenario being run. Its methods drive it step by step; Play drives it to the end.
+// ScenarioRun is one execution of a scenario. Its methods advance the simulation step by step; Execute runs it to
+// completion.
 type Run struct {
 	Scenario *scenario.Scenario
 	Kernel   *sim.Kernel
 	Cluster  shell.Cluster
-	Start    sim.Time // time zero of the scenario, once Prepare has returned
+	Start    sim.Time // the kernel time of the scenario's time zero; valid once Prepare has returned
 	Seed     uint64
-	// Watch, if set, is called after each event with the kernel's time. It must not act on the cluster.
+	// AfterEvent, if set, is called with the kernel time after each event. It must not modify the cluster.
 	Watch func(now sim.Time)
 
 	options    Options
@@ -62,33 +65,33 @@ type Run struct {
 	world      truth.World
 	language   *condition.Language
 	observer   *condition.Observer
-	judge      *condition.Observer // of expectations: the observer, or in a drill one that believes no status
+	judge      *condition.Observer // evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
 	trackers   []*tracker
-	boundaries []boundary // in the order of time
+	boundaries []boundary // pending actions, sorted by time
 	steps      *sequence
-	rest       *rest // of the steps, once somebody has typed; nil before
+	rest       *rest // the steps set aside when the user first typed a command; nil until then
 	probes     []*probe
 	sessions   map[string]*shell.Session
-	examiner   *hardware.Machine                    // nil: there is none
-	scripts    map[string]map[string]program.Script // see keepScripts
-	place      string                               // where steps run that name no machine
-	seen       uint64                               // Changes.Total at the last look
-	latest     moment                               // where Options.Causes wants it
-	clocked    bool                                 // some condition looks at t
+	examiner   *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
+	scripts    map[string]map[string]program.Script // script contents by machine and path, saved by snapshotScripts
+	place      string                               // the machine for steps that do not specify one
+	seen       uint64                               // the value of Changes.Total when conditions were last evaluated
+	latest     moment                               // the most recent state change; tracked only with Options.TraceCauses
+	clocked    bool                                 // true if any expectation reads the scenario time t
 	floor      time.Duration
 	counted    int
-	later      bool // this is not the first part of the run
+	later      bool // true once StartPhase has begun a later phase of the run
 	bundle     []scenario.ObjectRef
-	lead       sim.Time         // the time that the scenario's clock names
-	lacking    string           // what the manifests' pods lack, while the cluster is prepared
-	enough     int              // with fewer pods in all, they still do; 0: not known
-	clients    *gateway.Clients // nil: nobody has asked for them
+	lead       sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
+	lacking    string           // during Prepare, why the manifests' pods are not ready yet
+	enough     int              // the manifests' pods cannot be complete while the cluster has fewer pods than this; 0 if unknown
+	clients    *gateway.Clients // the gateway for real clients; nil until first needed
 	received   []*gateway.Message
-	awaited    []*awaited // by commands that wait for a condition
+	awaited    []*awaited // shell commands that are waiting for a condition
 }
 
-// Play runs a scenario from power-on to its end. An error means that it could not be run or that the simulator failed;
-// what expectations say is in the Result. The kernel stays readable in the Run.
+// Execute runs a scenario from power-on to its end. Failed expectations are reported in the Result; an error means that
+// the scenario could not run or the simulator failed. The returned run's kernel is closed but can still be inspected.
 func Play(s *scenario.Scenario, options Options) (*Run, *Result, error) {
 	r, err := NewRun(s, options)
 	if err != nil {
@@ -109,7 +112,8 @@ func Play(s *scenario.Scenario, options Options) (*Run, *Result, error) {
 	return r, r.Finish(), nil
 }
 
-// NewRun builds the cluster and puts the scenario's files on its machines. Nothing has run yet.
+// NewRun builds the cluster and writes the scenario's files to its machines. It does not execute any events; call
+// Prepare next.
 func NewRun(s *scenario.Scenario, options Options) (*Run, error) {
 	seed := s.OwnSeed()
 	if options.Seed != nil {
@@ -137,7 +141,8 @@ func NewRun(s *scenario.Scenario, options Options) (*Run, error) {
 	return r, nil
 }
 
-// switchOn begins the simulation. If the scenario has a clock, that is so long before its time.
+// startSimulation creates a new kernel and cluster. If the scenario sets a clock, the machines are powered on lead
+// before that time.
 func (r *Run) switchOn(lead time.Duration) (err error) {
 	s, k := r.Scenario, sim.New(r.Seed)
 	if clock := s.Cluster.Clock; !clock.IsZero() {
@@ -161,7 +166,7 @@ func (r *Run) switchOn(lead time.Duration) (err error) {
 	return r.bind()
 }
 
-// bind compiles the conditions for this run.
+// bindConditions creates the CEL environment for this run and compiles the expectations.
 func (r *Run) bind() error {
 	r.language = condition.New(r.Scenario.ConditionNames())
 	r.observer = r.language.Bind(&condition.Observer{World: r.world, Now: r.Now, Traffic: r.trafficViews})
@@ -172,7 +177,7 @@ func (r *Run) bind() error {
 	return r.plan()
 }
 
-// plan readies the scenario's expectations and steps.
+// initPhase sets up the expectation trackers and the step sequence of the current phase.
 func (r *Run) plan() error {
 	expect := r.Scenario.Expect
 	for i := range expect {
@@ -194,7 +199,7 @@ func (r *Run) sortBoundaries() {
 	})
 }
 
-// begin starts the scenario's steps and expectations: now is time zero.
+// begin starts the steps and the evaluation of expectations, at time zero of the current phase.
 func (r *Run) begin() {
 	r.steps.begin()
 	r.look()
@@ -220,10 +225,10 @@ func (r *Run) track(e *scenario.Expectation) error {
 	return nil
 }
 
-// Now returns the time since the start.
+// Now returns the virtual time since the scenario started.
 func (r *Run) Now() time.Duration { return max(r.Kernel.Now().Sub(r.Start), r.floor) }
 
-// Ended reports whether the run is over.
+// Ended reports whether the run has reached its end.
 func (r *Run) Ended() bool {
 	if len(r.boundaries) > 0 {
 		return false
@@ -232,10 +237,11 @@ func (r *Run) Ended() bool {
 	return known && r.floor >= end
 }
 
-// End returns when the run ends; known is false while a step is to come whose time is not known.
+// End returns the scenario time at which the run ends. known is false for an interactive session whose end has not been
+// set.
 func (r *Run) End() (end time.Duration, known bool) {
 	if end, known = r.steps.end(); !known && !r.Scenario.OpenEnded {
-		end, known = scenario.MaxLength, true // whatever the steps still wait for
+		end, known = scenario.MaxLength, true // upper bound while steps are still waiting
 	}
 	if until := r.options.Until; until > 0 && (!known || until < end) {
 		return until, true
@@ -243,7 +249,7 @@ func (r *Run) End() (end time.Duration, known bool) {
 	return end, known
 }
 
-// Step runs one event of the simulation, or opens or closes a window of an expectation.
+// Step executes one simulation event or one scheduled action, such as opening or closing an expectation's window.
 func (r *Run) Step() error {
 	at, more := r.Kernel.NextAt()
 	next := at.Sub(r.Start)
@@ -284,7 +290,7 @@ func (r *Run) Step() error {
 	return r.event()
 }
 
-// event runs the next event of the simulation, and looks at what it has changed.
+// runNextEvent executes the next simulation event and reevaluates the conditions that it affects.
 func (r *Run) event() error {
 	events := 0
 	if r.options.Causes {
@@ -303,7 +309,7 @@ func (r *Run) event() error {
 	return r.progress()
 }
 
-// look evaluates the conditions that the last event may have changed.
+// evaluateConditions reevaluates the conditions that the last event may have affected.
 func (r *Run) look() {
 	total := r.world.Changes().Total
 	if total == r.seen && !r.clocked && r.steps.waiting == nil && len(r.awaited) == 0 {
@@ -311,7 +317,7 @@ func (r *Run) look() {
 	}
 	changed := total != r.seen
 	r.seen = total
-	r.judge.World.Changes() // it remembers since when things are there
+	r.judge.World.Changes() // called for its side effect: a verified world records when objects first appear
 	now := r.Now()
 	if r.options.Causes {
 		r.latest.writes(r.world.Etcd().Revision)
@@ -333,7 +339,7 @@ func (r *Run) look() {
 	}
 }
 
-// expect schedules an event for each moment at which the clock alone may change a condition.
+// scheduleBreakpoints schedules a no-op event for each time at which the clock alone may change a condition's result.
 func (r *Run) expect(cond *condition.Condition) {
 	r.Kernel.Outside(func() {
 		for _, at := range cond.Moments {
@@ -345,7 +351,7 @@ func (r *Run) expect(cond *condition.Condition) {
 }
 
 func (r *Run) progress() error {
-	const every = 1024 // chosen: often enough for a person, seldom enough to cost nothing
+	const every = 1024 // A heuristic: frequent enough to feel responsive, and rare enough to cost nothing.
 	if r.options.Progress == nil {
 		return nil
 	}
@@ -358,7 +364,7 @@ func (r *Run) progress() error {
 	return nil
 }
 
-// Session returns the shell on a machine, always the same.
+// Session returns the shell session on a machine, creating it on first use.
 func (r *Run) Session(machine string) *shell.Session {
 	s := r.sessions[machine]
 	if s == nil {
@@ -368,7 +374,7 @@ func (r *Run) Session(machine string) *shell.Session {
 	return s
 }
 
-// result returns the Result of the run so far: scenario, length, steps and verdicts.
+// newResult returns a passing Result with the run's metadata and events, but no steps, expectations or traffic yet.
 func (r *Run) result(end time.Duration) *Result {
 	result := &Result{
 		Scenario:     r.Scenario.Name,
@@ -389,7 +395,7 @@ func (r *Run) result(end time.Duration) *Result {
 	return result
 }
 
-// Finish judges the run and returns its Result.
+// Finish decides all pending expectations and returns the run's Result.
 func (r *Run) Finish() *Result {
 	end, _ := r.End()
 	_, natural := r.steps.end()
@@ -409,7 +415,7 @@ func (r *Run) Finish() *Result {
 	}
 	if !r.Scenario.Judged() {
 		result.Verdict = Open
-		r.steps.problems = nil // such as a step whose condition never held
+		r.steps.problems = nil // ignore step failures, such as a "when" condition that never held
 	}
 	for _, p := range r.steps.problems {
 		for i := range result.Steps {
@@ -430,7 +436,8 @@ func (r *Run) Finish() *Result {
 	return result
 }
 
-// SoFar returns what has happened in a run that goes on: its steps, and what probes have met. Nothing is judged.
+// PartialResult returns the steps and probe results of a run that is still in progress. It does not evaluate
+// expectations.
 func (r *Run) SoFar() *Result {
 	now := r.Now()
 	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.Kubernetes,
@@ -440,29 +447,29 @@ func (r *Run) SoFar() *Result {
 	}
 	for _, p := range r.probes {
 		met := p.met
-		met.spells = slices.Clone(met.spells) // it goes on
+		met.spells = slices.Clone(met.spells) // work on a copy, because the run continues
 		result.Traffic = append(result.Traffic, p.result(now, met.finish(now)))
 	}
 	return result
 }
 
-// result is what a probe has met up to a time.
+// result returns the probe's statistics up to the given time.
 func (p *probe) result(now time.Duration, spells []Spell) TrafficResult {
 	v, t := p.view(now), p.spec
 	var times Times
-	times.Merge(p.met.times) // a copy, because the run may go on
+	times.Merge(p.met.times) // work on a copy, because the run may continue
 	return TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, Late: v.Late, LongestOutage: v.LongestOutage,
 		Service: t.Service, API: t.API, From: p.run.comesFrom(t), Every: ptr.Deref(t.Every, scenario.DefaultProbeInterval), LateAfter: t.LateAfter(),
 		Spells: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.Max, Times: times}
 }
 
-// built is a cluster as the command language sees it.
+// shellCluster adapts a cluster.Cluster to the shell.Cluster interface.
 type built struct{ *cluster.Cluster }
 
-// Faults returns what the outside world can do to the cluster.
+// Faults returns the cluster's fault injection interface.
 func (b built) Faults() shell.Faults { return b.Cluster.Faults() }
 
-// Build makes the simulated cluster of a spec.
+// Build is the default Builder. It creates a simulated cluster from a spec and installs the command-line tools on it.
 func Build(k *sim.Kernel, s *spec.Cluster) (shell.Cluster, error) {
 	c, err := cluster.New(k, s)
 	if err != nil {

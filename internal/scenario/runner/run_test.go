@@ -20,13 +20,13 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// notFaked panics.
+// unimplemented embeds nil interfaces, so any method that the fake cluster does not override panics.
 type notFaked struct {
 	shell.Faults
 	admin.Installed
 }
 
-// fakeCluster is machines without Kubernetes: what crashes is down, and everything else is as one wants to have it.
+// fakeCluster has machines but no Kubernetes. Crashed machines are reported as down, and everything else as healthy.
 type fakeCluster struct {
 	notFaked
 	kernel  *sim.Kernel
@@ -122,7 +122,7 @@ func play(t *testing.T, text string, options Options) *Result {
 	return result
 }
 
-// Systemd control planes are no Nodes, so the fake cluster is ready without any.
+// Control plane machines installed with systemd are not Nodes, so the fake cluster becomes ready without any Nodes.
 const head = "ksim: 1\nname: t\ncluster: {install: systemd, workers: 0}\n"
 
 const machines = "ksim: 1\nname: t\ncluster: {install: systemd, topology: external, controlPlanes: 1, etcd: 3, workers: 0, zones: [a, b]}\n"
@@ -199,7 +199,7 @@ steps:
 	require.Equal(t, Seconds((111+120)*time.Second), r.Duration, "two minutes after the last step should have begun")
 }
 
-// Nothing else happens in the fake cluster: the clock is reason enough to look.
+// The fake cluster has no other events, so the passage of time alone must trigger reevaluation.
 func TestConditionsOnTheClockAreSeenToTheNanosecond(t *testing.T) {
 	r := play(t, head+`
 steps: [{name: half, when: 't >= duration("60s500ms")', run: "true"}]

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Times counts how long requests took, to three significant digits. The shortest time comes first.
+// LatencyHistogram counts request latencies, rounded to three significant digits and sorted in ascending order.
 type Times []bucket
 
 type bucket struct {
@@ -18,7 +18,7 @@ type bucket struct {
 	Count int
 }
 
-// Add counts one request.
+// Add records the latency of one request.
 func (t *Times) Add(took time.Duration) {
 	unit := time.Microsecond
 	for took >= 1000*unit {
@@ -27,7 +27,7 @@ func (t *Times) Add(took time.Duration) {
 	t.add(bucket{took.Round(unit), 1})
 }
 
-// Merge adds all the requests of another count, for percentiles over several runs.
+// Merge adds all samples of another histogram, for computing percentiles over several runs.
 func (t *Times) Merge(other Times) {
 	for _, b := range other {
 		t.add(b)
@@ -42,8 +42,8 @@ func (t *Times) add(b bucket) {
 	(*t)[i].Count += b.Count
 }
 
-// Percentile returns the time within which that many percent of the requests were answered (by nearest rank). 100 gives
-// the longest time. Without requests it is 0.
+// Percentile returns the given latency percentile, using the nearest-rank method. 100 gives the maximum. It returns 0
+// if the histogram is empty.
 func (t Times) Percentile(percent int) time.Duration {
 	all := 0
 	for _, b := range t {
@@ -58,7 +58,7 @@ func (t Times) Percentile(percent int) time.Duration {
 	return 0
 }
 
-// Latency writes the time of a request for people: 4.2 ms, 31 ms, 1.24 s.
+// FormatLatency formats a request latency for display, such as "4.2 ms", "31 ms" or "1.24 s".
 func Latency(d time.Duration) string {
 	switch ms := d.Round(time.Millisecond); {
 	case ms >= time.Second:
@@ -69,20 +69,20 @@ func Latency(d time.Duration) string {
 	return fmt.Sprintf("%g ms", float64(d.Round(100*time.Microsecond).Microseconds())/1000)
 }
 
-// Crossing is a published limit that a cluster exceeds.
+// GuidelineViolation describes a published recommendation for etcd that a cluster does not meet.
 type Crossing struct {
-	Topic  string        `json:"topic"` // round trip, heartbeat, election timeout, fsync
-	Has    time.Duration `json:"has"`   // the cluster's round trip, or the p99 of its fsync
+	Topic  string        `json:"topic"` // one of "round trip", "heartbeat", "election timeout" or "fsync"
+	Has    time.Duration `json:"has"`   // the cluster's round-trip time between etcd members, or its p99 fsync latency
 	Limit  time.Duration `json:"limit"`
-	Says   string        `json:"says"`   // a sentence with both numbers
-	Beyond string        `json:"beyond"` // sentences about the consequences
+	Says   string        `json:"says"`   // a sentence that compares the actual value with the limit
+	Beyond string        `json:"beyond"` // a description of the consequences of exceeding the limit
 	Source string        `json:"source"`
 }
 
-// MarshalJSON writes times in seconds.
+// MarshalJSON encodes the violation with its times in seconds.
 func (c Crossing) MarshalJSON() ([]byte, error) { return inSeconds(c) }
 
-// The published limits. OpenShift's are meant for etcd's default heartbeat.
+// Published latency limits for etcd. OpenShift's round-trip limits assume etcd's default heartbeat interval.
 const (
 	suggestedRoundTrip = 33 * time.Millisecond
 	longestRoundTrip   = 66 * time.Millisecond
@@ -91,7 +91,8 @@ const (
 	tuningGuide        = "etcd.io/docs/v3.6/tuning"
 )
 
-// Guidance returns the published limits for etcd's network and disks that a cluster exceeds while nothing is broken.
+// CheckEtcdGuidelines returns the published network and disk latency recommendations for etcd that the cluster violates
+// even when healthy.
 func Guidance(c *spec.Cluster) (all []Crossing) {
 	trip := c.RoundTrip().Round(time.Millisecond)
 	heartbeat := etcdTimer(c, "heartbeat-interval", defaultHeartbeat)
@@ -106,7 +107,7 @@ func Guidance(c *spec.Cluster) (all []Crossing) {
 			fmt.Sprintf("Each write and each up-to-date read waits for up to two round trips in etcd (%s).", Latency(2*trip)),
 			"OpenShift documentation, etcd performance"})
 	}
-	if trip > 2*heartbeat { // the guide wants a heartbeat of 0.5 to 1.5 round trips
+	if trip > 2*heartbeat { // etcd's tuning guide recommends a heartbeat interval of 0.5 to 1.5 round trips
 		all = append(all, Crossing{"heartbeat", trip, 2 * heartbeat,
 			fmt.Sprintf("etcd's heartbeat interval is %s; etcd advises about one round trip (%s).", Latency(heartbeat),
 				Latency(trip)),
@@ -134,7 +135,8 @@ func Guidance(c *spec.Cluster) (all []Crossing) {
 	return all
 }
 
-// etcdTimer returns the value of one of etcd's flags that are in milliseconds.
+// etcdDurationFlag returns the value of an etcd flag that is given in milliseconds, or the default if the flag is not
+// set.
 func etcdTimer(c *spec.Cluster, name string, value time.Duration) time.Duration {
 	for _, f := range c.Flags["etcd"] {
 		if ms, err := strconv.Atoi(f.Value); f.Name == name && err == nil {

@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Where two of five requests fail, all five of a second do so by chance now and again. That more do means an outage.
+// When two in five requests fail, all five requests of one second occasionally fail by chance. Only a longer streak
+// indicates a total outage.
 func TestAFewFailuresInARowAreNoOutage(t *testing.T) {
 	spell := func(failed ...uint16) *Spell {
 		s := &Spell{From: time.Minute}
@@ -23,7 +24,7 @@ func TestAFewFailuresInARowAreNoOutage(t *testing.T) {
 	}{
 		{spell(2, 1, 3, 2, 2, 2, 3, 1, 5), false},
 		{spell(2, 1, 3, 2, 2, 2, 3, 1, 5, 5), true},
-		{spell(1, 5), false}, // too few to say how many fail
+		{spell(1, 5), false}, // too few samples to estimate the failure rate
 		{spell(1, 5, 5), true},
 		{spell(5), true},
 		{spell(5, 4), false},

@@ -15,42 +15,42 @@ import (
 	"ksim/sim/shell"
 )
 
-// sequence runs the steps of a scenario, one after the other.
+// stepSequence runs the steps of a scenario in order.
 type sequence struct {
 	run      *Run
-	next     int // index of the step to come or under way
+	next     int // index of the next step to start
 	list     []*stepRun
-	pressed  []*stepRun           // of these, those that Ctrl-C is to end
-	waiting  *condition.Condition // of a step with when
-	coming   sim.Timer            // begins the next step
+	pressed  []*stepRun           // started steps that have an "interrupt" time
+	waiting  *condition.Condition // the "when" condition that the next step is waiting for, or nil
+	coming   sim.Timer            // fires when the next step is due to start
 	problems []ExpectationResult
-	last     time.Duration // when the last step began
-	patience sim.Timer     // with the step under way
-	done     bool          // all steps have begun, and those to wait for have ended, or are not waited for any more
-	finish   time.Duration // the end, where no duration says it: known when done
+	last     time.Duration // the start time of the most recent step
+	patience sim.Timer     // ends the run if the current step exceeds StepTimeLimit
+	done     bool          // true once all steps have started and every foreground step has finished or timed out
+	finish   time.Duration // the end of the run if the scenario sets no duration; valid once done is true
 }
 
-// stepRun is a step that has begun.
+// stepRun is the state of a step that has started.
 type stepRun struct {
 	*scenario.Step
 	result  StepResult
 	began   time.Duration
 	session *shell.Session
-	before  *shell.Session // a twin of the terminal as it was before the step
-	number  int            // of the scenario's steps
+	before  *shell.Session // a clone of the shell session from before the step, used if the step moves to the background
+	number  int            // index in the scenario's list of steps
 	ended   bool
-	stopped bool // by Ctrl-C
+	stopped bool // true if the step was interrupted with Ctrl-C
 }
 
-// begin schedules the next step. It is called at time zero and whenever a step has ended.
+// scheduleNext schedules the next step. It is called at time zero and whenever a step finishes.
 func (q *sequence) begin() {
 	r := q.run
-	if q != r.steps { // that part of the run is over
+	if q != r.steps { // this sequence belongs to an earlier phase of the run
 		return
 	}
 	if q.next >= len(r.Scenario.Steps) {
 		last := q.last
-		if r.later { // after done, a machine that reboots gets its time, too
+		if r.later { // in a drill's later phases, also wait for pending reboots and pauses to finish
 			last = max(last, r.Cluster.Faults().Over().Sub(r.Start))
 		}
 		q.done, q.finish = true, max(last+scenario.AfterLastStep, r.Now())
@@ -69,15 +69,15 @@ func (q *sequence) begin() {
 	})
 }
 
-// schedule starts the next step at a time, unless the shell's prompt opens before that.
+// schedule starts the next step at the given time, unless the interactive prompt opens first.
 func (q *sequence) schedule(at time.Duration) {
 	if prompt := q.run.Scenario.PromptAt; prompt == 0 || at < prompt {
 		q.run.Kernel.Outside(func() { q.coming = q.run.scope.At(q.run.Start.Add(at), "step", q.start) })
 	}
 }
 
-// detach has what is typed next go to another terminal, in the place where this one was before the step that still
-// works. It is as if the step had begun in the background.
+// detach moves the running foreground step to the background. Further commands go to a new terminal with the shell
+// state from before that step.
 func (q *sequence) detach() {
 	if len(q.list) == 0 {
 		return
@@ -89,14 +89,15 @@ func (q *sequence) detach() {
 	}
 }
 
-// drop forgets the steps that have not begun.
+// dropRemaining discards the steps that have not started.
 func (q *sequence) drop() {
 	q.coming.Stop()
 	q.waiting = nil
 	q.run.Scenario.Steps, q.run.Scenario.PromptAt = q.run.Scenario.Steps[:q.next], 0
 }
 
-// await waits for a step's condition. That alone is no event: a session is saved without the steps that never began.
+// await waits for a step's "when" condition. Waiting must not create a kernel event, because a saved session omits
+// steps that never started and must replay identically.
 func (q *sequence) await(s *scenario.Step) {
 	r := q.run
 	cond, issues := r.language.Compile(string(s.When))
@@ -129,7 +130,7 @@ func explained(cond *condition.Condition, r *Run) string {
 	return ""
 }
 
-// look begins the step that waits, if its condition holds.
+// checkWaiting starts the waiting step if its condition now holds.
 func (q *sequence) look(changed bool) {
 	if q.waiting == nil || !changed && !q.waiting.Clock {
 		return
@@ -141,7 +142,7 @@ func (q *sequence) look(changed bool) {
 	q.schedule(q.run.Now())
 }
 
-// start runs the step.
+// start runs the next step in its machine's shell session.
 func (q *sequence) start() {
 	r := q.run
 	s, number := &r.Scenario.Steps[q.next], q.next
@@ -163,12 +164,12 @@ func (q *sequence) start() {
 	r.Kernel.Because(id)
 	session := r.Session(on)
 	if at, _ := session.At(); s.On != "" && at != s.On {
-		// ssh has led away: what says where it is typed is typed into a new shell
+		// The session is logged in elsewhere through ssh, so a step that names its machine gets a new shell.
 		if session = shell.NewSession(r.Cluster, on); !s.Background {
 			r.sessions[on] = session
 		}
 	}
-	if run.before = session.Twin(); s.Background { // the terminal stays free
+	if run.before = session.Twin(); s.Background { // a background step runs in the clone, leaving the terminal free
 		session, run.before = run.before, nil
 	}
 	run.session = session
@@ -188,7 +189,7 @@ func (q *sequence) start() {
 	}
 }
 
-// late receives the output that a step's background jobs write after the step has ended.
+// appendLateOutput records output that a step's background jobs write after the step has finished.
 func (run *stepRun) late(text string, isError bool) {
 	if n := len(run.result.Screen); n > 0 {
 		run.result.Screen[n-1] += text
@@ -200,8 +201,8 @@ func (run *stepRun) late(text string, isError bool) {
 	}
 }
 
-// interrupts presses Ctrl-C in a step whose time for that has come: the next event is later, the end of the run is not
-// earlier.
+// interruptIfDue sends Ctrl-C to a step whose interrupt time falls before the next event and not after the end of the
+// run. It reports whether it interrupted a step.
 func (q *sequence) interrupts(next time.Duration, more bool, end time.Duration, known bool) bool {
 	for _, run := range q.pressed {
 		if run.ended || run.stopped {
@@ -221,7 +222,7 @@ func (q *sequence) interrupt(run *stepRun) {
 	q.run.Kernel.Outside(run.session.Interrupt)
 }
 
-// ended records how a step ended and whether the scenario expected that.
+// recordResult stores a finished step's output and exit status, and checks them against the scenario's expectations.
 func (q *sequence) ended(run *stepRun, result shell.Result) {
 	run.ended = true
 	run.result.Ended = q.run.Now()
@@ -242,16 +243,16 @@ func (q *sequence) ended(run *stepRun, result shell.Result) {
 	if run.Output == "" {
 		return
 	}
-	// (?m): ^ and $ are the ends of lines, as for grep; no output ends without a newline.
+	// (?m) makes ^ and $ match at line boundaries, as in grep, so patterns work despite the trailing newline.
 	if re, err := regexp.Compile("(?m)" + run.Output); err != nil || !re.MatchString(result.Stdout+result.Stderr) {
 		q.problem(run.Name, "its output does not match %q%s", run.Output, said)
 	}
 }
 
-// logged begins a line that a program has logged, and not said to who uses it (k8s.io/klog).
+// klogPrefix matches the start of a k8s.io/klog log line, as opposed to a message addressed to the user.
 var logged = regexp.MustCompile(`^[EWI][0-9]{4} `)
 
-// telling returns the line of an error output that says best what was wrong: the first that is no log.
+// firstErrorLine returns the most informative line of stderr: the first one that is not a log line.
 func telling(text string) string {
 	for line := range strings.Lines(strings.TrimSpace(text)) {
 		if !logged.MatchString(line) {
@@ -267,7 +268,8 @@ func (q *sequence) problem(step, format string, args ...any) {
 		Detail: scenario.Clock(now) + " " + fmt.Sprintf(format, args...)})
 }
 
-// end returns when the run ends by the scenario: its duration, or two minutes after its last step began.
+// end returns when the scenario ends: at its duration, or otherwise two minutes after the last step started. The
+// boolean is false if that is not known yet.
 func (q *sequence) end() (time.Duration, bool) {
 	s := q.run.Scenario
 	switch {
@@ -279,7 +281,8 @@ func (q *sequence) end() (time.Duration, bool) {
 	return q.finish, q.done
 }
 
-// results lists the steps that began; one that has not ended when the run does has exit status -1.
+// results returns the results of all started steps, and records a failure for steps that did not start or finish. A
+// step that is still running has exit status -1.
 func (q *sequence) results() []StepResult {
 	list := []StepResult{}
 	for _, run := range q.list {

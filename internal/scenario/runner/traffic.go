@@ -25,35 +25,35 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// probe is a black-box prober: a process that asks at regular times, over a new connection each.
+// probe is a black-box prober: a process that sends requests at a fixed interval, each over a new connection.
 type probe struct {
 	run     *Run
 	spec    *scenario.Traffic
 	within  time.Duration
-	process *hardware.Process // that sends the requests
-	clock   *sim.Scope        // in which it is decided when
-	lost    sim.EventID       // what has ended the process
+	process *hardware.Process // the process that sends the requests
+	clock   *sim.Scope        // the scope that owns the timer for the next request
+	lost    sim.EventID       // the trace event that terminated the process
 	sent    int
-	objects []written // the ConfigMaps that writes change
+	objects []written // the ConfigMaps that a write probe updates
 	begins  time.Duration
 	met     record
 
-	target  scenario.ServiceRef // of a Service
-	address string              // to ask; "": there is none, and missing says why
+	target  scenario.ServiceRef // the Service that a Service probe targets
+	address string              // the address to send requests to; if empty, noAddressReason explains why
 	missing string
-	seen    uint64 // changes of Services at the last look
+	seen    uint64 // the Service change counter when the address was last resolved
 
-	applications []string // that have answered before somebody typed
+	applications []string // the applications that responded before the learner took over
 }
 
-// probeUser may do everything, as the administrator's kubeconfig.
+// probeUser is the user that API probes authenticate as. Like the admin kubeconfig, it has full access.
 const probeUser = "kubernetes-admin"
 
-// servicesBegin is when requests to Services begin. chosen: at time zero pods run, but that they are ready must still
-// get through slices and kube-proxies, which takes up to a second and a half.
+// serviceProbeDelay is how long after time zero Service probes start. A heuristic: pods are running at time zero, but
+// their readiness takes up to 1.5s to propagate through EndpointSlices to kube-proxy.
 const servicesBegin = 2 * time.Second
 
-// startProbes starts the traffic at time zero.
+// startProbes starts all of the scenario's probes at time zero.
 func (r *Run) startProbes() {
 	for i := range r.Scenario.Traffic {
 		p := &probe{run: r, spec: &r.Scenario.Traffic[i], met: newRecord(&r.Scenario.Traffic[i])}
@@ -65,7 +65,7 @@ func (r *Run) startProbes() {
 			}
 		}
 		if p.spec.Service != "" {
-			p.target, _ = scenario.ParseServiceRef(p.spec.Service) // cannot fail: the scenario was checked
+			p.target, _ = scenario.ParseServiceRef(p.spec.Service) // cannot fail: the reference was validated during parsing
 			p.begins, p.seen = servicesBegin, ^uint64(0)
 		}
 		p.begins = max(p.begins, p.spec.Begins)
@@ -89,14 +89,14 @@ func (p *probe) start(machine *hardware.Machine) {
 		for i := range p.objects {
 			p.objects[i].busy = false
 		}
-		for _, spell := range p.met.abandon() { // with the machine, the last requests were lost
+		for _, spell := range p.met.abandon() { // requests that were in flight were lost when the machine went down
 			p.tell(spell)
 		}
 		p.begin()
 	})
 }
 
-// begin sends the first request when it is time for that.
+// begin sends the first request, or schedules it if the probe's start time has not been reached.
 func (p *probe) begin() {
 	if wait := p.begins - p.run.Now(); wait > 0 {
 		p.clock.After(wait, "probe", p.tick)
@@ -105,7 +105,7 @@ func (p *probe) begin() {
 	p.tick()
 }
 
-// tick sends one probe and arranges for the next.
+// tick sends one request and schedules the next.
 func (p *probe) tick() {
 	p.clock.After(ptr.Deref(p.spec.Every, scenario.DefaultProbeInterval), "probe", p.tick)
 	p.sent++
@@ -131,11 +131,11 @@ func (p *probe) tick() {
 	}
 }
 
-// heartbeatTimeout is the default timeout of a probe of heartbeats. chosen: a kubelet sends one every 10 s.
+// heartbeatTimeout is the default timeout of a heartbeat probe. A heuristic: a kubelet sends a heartbeat every 10s.
 const heartbeatTimeout = 15 * time.Second
 
-// silentWorker names a worker whose kubelet runs, but has had no heartbeat confirmed within the timeout; "" if there is
-// none. It sends no request of its own.
+// findSilentWorker returns a failure message if a worker's running kubelet has had no heartbeat acknowledged within the
+// timeout, or "" otherwise. It sends no request.
 func (p *probe) silentWorker() string {
 	k, within := p.run.Kernel, ptr.Deref(p.spec.Timeout, heartbeatTimeout)
 	for _, worker := range p.run.Scenario.Spec.Workers {
@@ -153,15 +153,15 @@ func (p *probe) silentWorker() string {
 	return ""
 }
 
-// written is a ConfigMap of a probe that writes.
+// writeTarget is the state of one ConfigMap that a write probe updates.
 type written struct {
-	exists bool // a write to it has succeeded
-	busy   bool // a write to it is under way
+	exists bool // true once a write to the ConfigMap has succeeded
+	busy   bool // true while a write to the ConfigMap is in flight
 }
 
-// request is what the next probe asks. A write changes a ConfigMap of the probe's own, one that no earlier write still
-// waits for: they would be in each other's way. When there is none, the write creates one. A Service is asked for its
-// health, which API servers answer, too.
+// request builds the probe's next request. A write updates one of the probe's own ConfigMaps that has no write in
+// flight, to avoid conflicts, or creates a new one if all are busy. A Service probe requests /healthz, which API
+// servers also serve.
 func (p *probe) request(s *shot) *api.Request {
 	r := &api.Request{Verb: api.Get, User: probeUser, UserAgent: "probe/" + p.spec.Name, Within: p.within,
 		Machine: p.process.Machine().Name}
@@ -217,7 +217,7 @@ func (p *probe) send(s *shot, r *api.Request) {
 		}
 		switch {
 		case p.spec.Service == "":
-			s.to = "" // the balancer, mostly: it has only passed on what it met
+			s.to = "" // the target is usually just the load balancer, which only relayed the failure
 		case s.to == "" && errors.Is(err, hardware.ErrRefused):
 			what += " (no endpoints)"
 		case s.to == "" && silent(err):
@@ -230,8 +230,8 @@ func (p *probe) send(s *shot, r *api.Request) {
 	})
 }
 
-// recognize says what is wrong with an answer that comes from another application than ever before, "" if it is right.
-// The scenario's own steps may replace the application; who types into the cluster is to keep it.
+// checkBackend returns a failure message if a response came from an application that the probe has not seen before, or
+// "" otherwise. The scenario's own steps may replace the application, but a learner must keep it.
 func (p *probe) recognize(resp any) string {
 	from := "kube-apiserver"
 	page, isPage := resp.(*containerd.Page)
@@ -246,14 +246,14 @@ func (p *probe) recognize(resp any) string {
 		return ""
 	case len(p.applications) > 0:
 		return fmt.Sprintf("answered by %s, not by %s", from, strings.Join(p.applications, " or "))
-	case !isPage: // nobody knows the application yet, but this is none
+	case !isPage: // the expected application is unknown, but the response is not from any application
 		return "answered by " + from
 	}
 	return ""
 }
 
-// lookUp finds the address of the Service as it is now, as cluster DNS would tell: DNS itself is not asked, and does
-// not fail.
+// resolveService looks up the Service's current address directly in the cluster state. It bypasses DNS, so DNS failures
+// do not affect the probe.
 func (p *probe) lookUp() {
 	changes := p.run.world.Changes().Of[truth.Services]
 	if changes == p.seen {
@@ -280,7 +280,7 @@ func silent(err error) bool {
 	return errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, sim.ErrTimeout)
 }
 
-// failureOf says what went wrong with a request, "" if it was answered well.
+// describeFailure returns a short description of why a request failed, or "" if it succeeded.
 func failureOf(resp any, err error, within time.Duration) string {
 	var status apierrors.APIStatus
 	answer, isAnswer := resp.(hardware.HTTPAnswer)
@@ -306,7 +306,7 @@ func failureOf(resp any, err error, within time.Duration) string {
 	return err.Error()
 }
 
-// inWords writes a length of time for messages: 10 s, 0.5 s, 4 min 30 s.
+// humanDuration formats a duration for messages, such as "10 s", "0.5 s" or "4 min 30 s".
 func inWords(d time.Duration) string {
 	if d >= 2*time.Minute {
 		return fmt.Sprintf("%d min %d s", d/time.Minute, d%time.Minute/time.Second)
@@ -314,9 +314,9 @@ func inWords(d time.Duration) string {
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", d.Round(100*time.Millisecond).Seconds()), ".0") + " s"
 }
 
-// decide records the outcome of a probe; what is "" when it was answered well.
+// recordOutcome records the result of a request. failure is empty if the request succeeded.
 func (p *probe) decide(s *shot, what string) {
-	if s.number <= p.met.past { // of an earlier part of the run
+	if s.number <= p.met.past { // the request was sent in an earlier phase of the run
 		return
 	}
 	k := p.run.Kernel
@@ -333,7 +333,7 @@ func (p *probe) decide(s *shot, what string) {
 	p.run.world.Changes().Touch(truth.Traffic)
 }
 
-// tell puts into the trace that requests begin to fail, or that they are answered again.
+// emitOutageEvent emits a trace event for the start or the end of an outage.
 func (p *probe) tell(s *Spell) {
 	event := sim.Event{Level: sim.Story, Cause: s.began, Object: "traffic/" + p.spec.Name, Reason: "RequestsFail"}
 	first := s.Failures[0]
@@ -351,7 +351,7 @@ func (p *probe) tell(s *Spell) {
 	p.clock.Emit(event)
 }
 
-// view is what conditions see; an outage that goes on counts up to now.
+// view returns the probe's statistics for use in conditions. An ongoing outage is counted up to now.
 func (p *probe) view(now time.Duration) condition.TrafficView {
 	m := &p.met
 	v := condition.TrafficView{OK: m.ok, Failed: m.failed, Late: m.late, Up: m.up, LongestOutage: m.longest,

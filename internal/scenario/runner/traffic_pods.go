@@ -15,16 +15,17 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Some probes ask the API for a pod, and succeed when the cluster has done its part: repair deletes the only pod of a
-// ReplicaSet, and another must become ready; schedule creates a pod, and it must get a node. The requests go to the API
-// as users' do; what becomes of the pod is seen in the cluster's true state.
+// Pod probes test the control plane end to end. The "repair" probe deletes a ReplicaSet's only pod and waits for a
+// ready replacement; the "schedule" probe creates a pod and waits for it to get a node. Their requests go through the
+// API like a user's, but the outcome is read directly from the cluster's state.
 
-// These pods are in kube-system, among those that a reader is not told of.
+// Probe pods run in kube-system, whose pods reports do not mention.
 
-// podLook is how often such a probe looks whether its pod is there. chosen: as often as somebody who watches.
+// podPollInterval is how often a pod probe checks for its pod. A heuristic: about as often as a person watching would
+// notice.
 const podLook = 100 * time.Millisecond
 
-// askForPod sends the request of a probe that asks for a pod.
+// sendPodProbe sends the API request of a "repair" or "schedule" probe, and then waits for the resulting pod.
 func (p *probe) askForPod(s *shot) {
 	meta := metav1.ObjectMeta{Name: "probe-" + p.spec.Name, Namespace: metav1.NamespaceSystem}
 	meta.Labels = map[string]string{probeLabel: meta.Name}
@@ -72,7 +73,7 @@ func (p *probe) toPods(verb api.Verb) *api.Request {
 		UserAgent: "probe/" + p.spec.Name, Within: p.within, Machine: p.process.Machine().Name}
 }
 
-// ask sends a request over a connection of its own.
+// sendAPIRequest sends an API request over a new connection and passes the resulting error, if any, to the callback.
 func (p *probe) ask(r *api.Request, then func(error)) {
 	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.within})
 	transport.Start(p.address, r, p.within, func(_ any, err error) {
@@ -81,7 +82,7 @@ func (p *probe) ask(r *api.Request, then func(error)) {
 	})
 }
 
-// awaitPod decides a request when a pod is as wanted, or when its time is over.
+// awaitPod polls until a pod satisfies wanted or the probe's timeout expires, and records the outcome.
 func (p *probe) awaitPod(s *shot, err error, lacks string, wanted func(*corev1.Pod) bool) {
 	seen := ^uint64(0)
 	var look func()
@@ -107,7 +108,8 @@ func (p *probe) awaitPod(s *shot, err error, lacks string, wanted func(*corev1.P
 	look()
 }
 
-// tidy deletes the pod that was created to get a node, also earlier ones that could not be deleted then.
+// deleteProbePods deletes the pods that a "schedule" probe created, including any that earlier attempts failed to
+// delete.
 func (p *probe) tidy(s *shot) {
 	if p.spec.API != "schedule" {
 		return
@@ -119,7 +121,7 @@ func (p *probe) tidy(s *shot) {
 		}
 		r, now := p.toPods(api.Delete), int64(0)
 		r.Name, r.GracePeriodSeconds = object.GetName(), &now
-		p.ask(r, func(error) {}) // if it fails, the next probe does it
+		p.ask(r, func(error) {}) // errors are ignored because the next probe retries the deletion
 	}
 }
 

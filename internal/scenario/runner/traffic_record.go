@@ -8,47 +8,47 @@ import (
 	"ksim/sim"
 )
 
-// shot is one request of a probe.
+// probeRequest is one request sent by a probe, and its outcome.
 type shot struct {
 	number int
-	at     time.Duration // when it was sent
-	ended  time.Duration // when its outcome was known; undecided: it is not
-	what   string        // went wrong; "": nothing
-	to     string        // the machine that it was sent to, "" if that is not known
-	slot   int           // which of its objects a write changes
-	rule   sim.EventID   // what led it there: the write that made the rule of a Service
-	cause  sim.EventID   // of the outcome
+	at     time.Duration // the scenario time at which the request was sent
+	ended  time.Duration // the scenario time at which the outcome was known, or inFlight
+	what   string        // why the request failed; empty if it succeeded
+	to     string        // the machine that the request was routed to; empty if unknown
+	slot   int           // index of the ConfigMap that a write request updates
+	rule   sim.EventID   // the trace event that created the Service rule by which the request was routed
+	cause  sim.EventID   // the trace event that caused the outcome
 }
 
 const undecided time.Duration = -1
 
-// record is what a probe has met.
+// probeStats accumulates a probe's request outcomes and groups the failures into outages.
 type record struct {
-	slow    time.Duration // how long a request may take that goes well and means that all is well
-	calm    int           // so many requests in a row that go well end a spell
-	shots   []*shot       // sent, in order, from the first that is not decided on
+	slow    time.Duration // a successful request that takes longer than this does not count as a recovery
+	calm    int           // number of consecutive successful requests that ends an outage
+	shots   []*shot       // requests in send order, starting with the oldest one still in flight
 	numbers int
-	past    int // how many were sent before this record
+	past    int // number of requests sent in earlier phases of the run
 
 	ok, failed int
-	late       int  // of those that went well
-	up         bool // the last request that is decided, by the time when it was sent
-	latest     int  // its number
+	late       int  // number of successful requests that were late
+	up         bool // whether the most recently sent of the completed requests succeeded
+	latest     int  // sequence number of the most recently sent of the completed requests
 	lastOK     time.Duration
 	longest    time.Duration
-	times      Times // of those that went well
+	times      Times // latencies of the successful requests
 
 	spells []Spell
-	open   bool          // the last spell goes on
-	row    int           // of requests in a row that went well since the last that failed
-	again  time.Duration // from when on they did, see followOK
-	answer time.Duration // when the first of the row was answered
-	before int           // how many of the row were sent earlier
-	rule   sim.EventID   // of the last that failed; 0: requests have gone by another since
-	sentOK time.Duration // when the last that went well was sent
+	open   bool          // true while the last outage is ongoing
+	row    int           // number of consecutive successful requests since the last failure
+	again  time.Duration // the tentative end of the current outage; see processSuccess
+	answer time.Duration // when the first response of the current streak arrived
+	before int           // number of requests in the streak that count as part of the outage
+	rule   sim.EventID   // the Service rule that routed the last failed request; 0 once requests use another rule
+	sentOK time.Duration // when the last successful request was sent
 }
 
-// newRecord returns the empty record of a probe.
+// newProbeStats returns empty statistics for a probe.
 func newRecord(t *scenario.Traffic) record {
 	if t.ChecksPods() {
 		return record{slow: t.Within(), calm: 3}
@@ -56,12 +56,13 @@ func newRecord(t *scenario.Traffic) record {
 	return record{slow: slow, calm: calmRow}
 }
 
-// next returns an empty record that follows this one. Requests under way belong to neither.
+// forNextPhase returns empty statistics for the next phase of the run. Requests that are in flight count toward neither
+// phase.
 func (r *record) next() record {
 	return record{slow: r.slow, calm: r.calm, numbers: r.numbers, past: r.numbers, up: r.up, latest: r.latest}
 }
 
-// send notes that a request is sent.
+// send records that a request was sent at the given time, and returns that request.
 func (r *record) send(now time.Duration) *shot {
 	r.numbers++
 	s := &shot{number: r.numbers, at: now, ended: undecided}
@@ -69,8 +70,8 @@ func (r *record) send(now time.Duration) *shot {
 	return s
 }
 
-// note counts a request that was just decided. It returns the spells that have begun or ended with it: requests are
-// looked at in the order in which they were sent, so one that hangs holds up those behind it.
+// recordOutcome counts a completed request and returns the outages that started or ended as a result. Outages are
+// derived in send order, so a request that is still in flight delays the processing of later ones.
 func (r *record) note(s *shot) (news []*Spell) {
 	if s.number > r.latest {
 		r.up, r.latest = s.what == "", s.number
@@ -88,13 +89,13 @@ func (r *record) note(s *shot) (news []*Spell) {
 	return r.settle()
 }
 
-// abandon drops the requests without an outcome, because the machine that sent them is gone.
+// dropInFlight discards the requests that are in flight when the probe's machine goes down.
 func (r *record) abandon() (news []*Spell) {
 	r.shots = slices.DeleteFunc(r.shots, func(s *shot) bool { return s.ended == undecided })
 	return r.settle()
 }
 
-// settle processes the next requests in order, up to the first one without an outcome.
+// processCompleted processes pending requests in send order, stopping at the first one that is still in flight.
 func (r *record) settle() (news []*Spell) {
 	for len(r.shots) > 0 && r.shots[0].ended != undecided {
 		if spell := r.follow(r.shots[0]); spell != nil {
@@ -105,18 +106,18 @@ func (r *record) settle() (news []*Spell) {
 	return news
 }
 
-// A spell is over after that many requests in a row went well and that long. chosen: so that the tenth part of all
-// requests failing is one spell and not many; see also enough.
+// An outage ends after this many consecutive successes and this much time. Heuristics: a 10% failure rate should count
+// as one outage, not many. See also isStreakSignificant.
 const (
 	calmRow  = 30
 	calmTime = 2 * time.Second
 )
 
-// enough reports whether requests went well for so long that the spell is over: for times longer, too, than it usually
-// was from one failure to the next.
+// isStreakSignificant reports whether the current success streak is at least factor times the outage's mean gap between
+// failures.
 func (r *record) enough(s *Spell, times int) bool { return r.row*s.Failed >= times*s.Sent }
 
-// follow looks at the next request in order; it returns the spell that begins or ends with it.
+// process handles the next request in send order, and returns the outage that it starts or ends, if any.
 func (r *record) follow(s *shot) *Spell {
 	if s.what == "" {
 		return r.followOK(s)
@@ -138,12 +139,14 @@ func (r *record) follow(s *shot) *Spell {
 	return nil
 }
 
-// slow is the longest time of a request that means that all is well. chosen: TCP's first repetition.
+// defaultSlowThreshold is the longest latency at which a request still counts as healthy. A heuristic: it equals TCP's
+// initial retransmission timeout.
 const slow = time.Second
 
-// followOK looks at a request that went well. Where a part of them fails, several go well before the trouble is over.
-// It is over when requests go by another rule, and when the requests that it held up are answered. A request that was
-// sent after the first answer was not held up, however slow it is.
+// processSuccess handles a successful request and returns the outage if this request ends it. In a partial outage some
+// requests succeed by chance, so recovery is dated to when requests use a different Service rule and the requests that
+// the outage delayed have completed. A request sent after the first response does not count as delayed, however slow it
+// is.
 func (r *record) followOK(s *shot) *Spell {
 	gap := s.at - r.sentOK
 	r.sentOK = s.at
@@ -174,7 +177,7 @@ func (r *record) followOK(s *shot) *Spell {
 	return spell
 }
 
-// tick adds a request to the second in which it was sent.
+// addRequest counts a request in the bucket for the second in which it was sent.
 func (s *Spell) tick(at time.Duration, failed uint16) {
 	second := int((at - s.From) / time.Second)
 	for len(s.Seconds) <= second {
@@ -184,7 +187,7 @@ func (s *Spell) tick(at time.Duration, failed uint16) {
 	s.Seconds[second].Failed += failed
 }
 
-// count adds a failure to the current spell.
+// addFailure counts a failed request under its error and target machine.
 func (s *Spell) count(failed *shot) {
 	for i := range s.Failures {
 		if f := &s.Failures[i]; f.What == failed.what && f.Machine == failed.to {
@@ -195,9 +198,9 @@ func (s *Spell) count(failed *shot) {
 	s.Failures = append(s.Failures, Failure{failed.what, failed.to, 1})
 }
 
-// finish returns the spells as they stand at the end of the run. The last one counts as over if requests went well for
-// seven times longer than it usually was from one failure to the next (by chance, that is one case in a thousand), and
-// none has waited long for its answer.
+// finish returns the outages as of the end of the run. The last one counts as over if the success streak is seven times
+// the mean gap between failures, which happens by chance once in a thousand, and no request has been in flight for
+// long.
 func (r *record) finish(end time.Duration) []Spell {
 	if !r.open {
 		return r.spells

@@ -10,12 +10,12 @@ import (
 	"ksim/internal/scenario"
 )
 
-// Three requests fail. The spell lasts until the requests that it held up are answered, and all that were sent
-// meanwhile count. Later answers do not prolong it, however slow they are.
+// After three failed requests, the outage lasts until the requests that it delayed have completed, and includes all
+// requests sent in the meantime. Later responses do not extend it, however slow they are.
 func TestASpellEndsWhenRequestsSucceedAgain(t *testing.T) {
 	for _, c := range []struct {
 		name     string
-		takes    func(number int) int // seconds
+		takes    func(number int) int // returns the latency of the given request, in seconds
 		to, sent int
 	}{
 		{"all are quick", func(int) int { return 0 }, 15, 5},
@@ -38,12 +38,13 @@ func TestASpellEndsWhenRequestsSucceedAgain(t *testing.T) {
 	}
 }
 
-// A third of the requests fail: while one still waits for its answer, those that went well meanwhile say nothing.
+// A third of the requests fail. While one request is still in flight, the successes in the meantime do not end the
+// outage.
 func TestARequestWithoutAnAnswerKeepsASpellOpen(t *testing.T) {
 	met := newRecord(&scenario.Traffic{})
 	for i := range 40 {
 		s := met.send(time.Duration(i) * time.Second / 5)
-		if i == 30 { // it hangs
+		if i == 30 { // this request never completes
 			continue
 		}
 		if s.ended = s.at; i < 15 && i%3 == 0 {

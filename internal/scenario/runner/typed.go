@@ -19,8 +19,9 @@ import (
 	"ksim/sim/shell"
 )
 
-// PlayUntil plays the sandbox until a time since the start. Its own steps that have not begun are left behind then,
-// unless they Follow. A command that is under way goes on, as in another terminal.
+// RunUntilPrompt advances an interactive session to the given scenario time and prepares it for typed commands. Steps
+// that have not started are skipped unless SetStepsContinue is enabled. A running command continues as if in another
+// terminal.
 func (r *Run) PlayUntil(at time.Duration) error {
 	if err := r.Reach(at); err != nil {
 		return err
@@ -29,7 +30,7 @@ func (r *Run) PlayUntil(at time.Duration) error {
 	return nil
 }
 
-// Reach plays on until a time since the start, or to the end of the run.
+// RunUntil advances the simulation to the given scenario time, or to the end of the run if that comes first.
 func (r *Run) Reach(at time.Duration) error {
 	reached := at == 0
 	if !reached {
@@ -44,7 +45,7 @@ func (r *Run) Reach(at time.Duration) error {
 	return nil
 }
 
-// PlaySteps plays the sandbox's own steps to the end of the last.
+// RunSteps advances the simulation until the scenario's last step has finished.
 func (r *Run) PlaySteps() error {
 	for !r.steps.done {
 		if err := r.Step(); err != nil {
@@ -54,20 +55,20 @@ func (r *Run) PlaySteps() error {
 	return nil
 }
 
-// Part is a part of a run with a clock, steps and expectations of its own.
+// Phase is a section of a run, such as the grading of a drill, that has its own time zero, steps and expectations.
 type Part struct {
 	Steps  []scenario.Step
 	Expect []scenario.Expectation
-	Length time.Duration // 0: until two minutes after the last step, and the reboots and pauses that it began
-	// Cluster is the cluster as its shells see it; nil: as before.
+	Length time.Duration // if 0, the phase ends two minutes after its last step and any reboots or pauses it started
+	// Cluster replaces the cluster that the phase's shells operate on. If nil, the current one is kept.
 	Cluster shell.Cluster
-	// Examines is for what the examiner does: its steps are typed on the examiner's machine, unless they name another,
-	// and on every machine they run only ksim's own programs. The run must be Examined.
+	// OnExaminer runs the steps on the examiner machine unless they name another, and lets them execute only ksim's own
+	// programs on any machine. It requires Options.WithExaminer.
 	Examines bool
 }
 
-// Next begins another part of the run, on the same cluster: now is time zero, nothing is judged any more that was not
-// decided before, and traffic is counted anew. Running commands and pods go on.
+// StartPhase starts a new phase of the run on the same cluster. The current time becomes time zero, undecided
+// expectations are dropped, and probe statistics are reset. Running commands and pods continue.
 func (r *Run) Next(p Part) error {
 	s := *r.Scenario
 	s.Steps, s.Expect, s.OpenEnded, s.PromptAt, s.Duration = p.Steps, p.Expect, false, 0, nil
@@ -100,7 +101,7 @@ func (r *Run) Next(p Part) error {
 		return err
 	}
 	r.begin()
-	for len(p.Steps) == 0 && len(r.boundaries) > 0 && r.boundaries[0].at == 0 { // before anybody types
+	for len(p.Steps) == 0 && len(r.boundaries) > 0 && r.boundaries[0].at == 0 { // open the expectations' windows before the user can type
 		first := r.boundaries[0]
 		r.boundaries = r.boundaries[1:]
 		first.fire(0)
@@ -108,7 +109,7 @@ func (r *Run) Next(p Part) error {
 	return nil
 }
 
-// Verdicts returns the expectations as they stand now: Open, where nothing is decided.
+// Verdicts returns the current result of each expectation. Pending expectations have the verdict Undecided.
 func (r *Run) Verdicts() []ExpectationResult {
 	var all []ExpectationResult
 	for _, t := range r.trackers {
@@ -117,7 +118,7 @@ func (r *Run) Verdicts() []ExpectationResult {
 	return all
 }
 
-// Holds reports whether a condition of the scenario holds now.
+// Holds reports whether a condition currently holds. An invalid condition does not hold.
 func (r *Run) Holds(c scenario.Condition) bool {
 	cond, issues := r.language.Compile(string(c))
 	if issues != nil {
@@ -127,7 +128,8 @@ func (r *Run) Holds(c scenario.Condition) bool {
 	return value.Holds
 }
 
-// Ask compiles a condition over the cluster's true state. now tells whether it holds, and changes nothing.
+// CompileCondition compiles a condition over the cluster's actual state. The returned function reports whether it
+// currently holds, and has no side effects.
 func (r *Run) Ask(text string) (now func() bool, err error) {
 	cond, issues := r.language.Compile(text)
 	if len(issues) > 0 {
@@ -157,7 +159,7 @@ func (r *Run) Evaluate(text string) (bool, error) {
 	return value.Holds, nil
 }
 
-// Began returns when a step of the scenario began; ok is false if it has not.
+// StepStartTime returns the scenario time at which the named step started. ok is false if it has not started.
 func (r *Run) Began(step string) (at time.Duration, ok bool) {
 	for _, run := range r.steps.list {
 		if run.Name == step {
@@ -167,34 +169,35 @@ func (r *Run) Began(step string) (at time.Duration, ok bool) {
 	return 0, false
 }
 
-// Line is a command as somebody has typed it.
+// RecordedCommand is a command that a user typed, with everything needed to replay it.
 type Line struct {
 	Run       string
-	Input     string         // what it has read from the keyboard
-	Interrupt *time.Duration // when Ctrl-C was pressed, since it began; nil: not
-	At        *time.Duration // when it was typed, if time had passed since the line before; nil: right after that
+	Input     string         // the keyboard input that the command read
+	Interrupt *time.Duration // time from the command's start until Ctrl-C was pressed; nil if it was not
+	At        *time.Duration // scenario time at which the command was typed; nil means right after the previous command
 }
 
-// Typed is a command that was typed into a running sandbox.
+// TypedCommand is a handle to a command that was typed into an interactive session.
 type Typed struct {
 	run  *Run
 	step int
-	runs *stepRun // nil: it was not seen to have begun
+	runs *stepRun // cached result of findStepRun; nil until the command is known to have started
 }
 
-// Type types a command on the administrator's machine now; if another still works there, into a second terminal. Play
-// the run until the command has ended, and no further: time stands still at the prompt, so that a saved session replays
-// exactly. If time has passed, call PlayUntil before Type, with a time at which nothing happens.
+// TypeCommand starts a command on the admin machine, in a second terminal if another command is still running. The
+// caller should advance the run only until the command finishes: virtual time must not pass at the prompt, so that a
+// saved session replays exactly. To let time pass, first call RunUntilPrompt with a time at which no event is
+// scheduled.
 func (r *Run) Type(command string) *Typed {
 	r.steps.detach()
 	return r.begins(scenario.Step{Name: scenario.FirstLine(command), Run: command})
 }
 
-// begins adds a step that begins now.
+// startStepNow appends a step to the scenario and starts it at the current time.
 func (r *Run) begins(step scenario.Step) *Typed {
 	s := r.Scenario
 	step.Exit, step.At = scenario.Exit{Any: true}, r.Idle()
-	named := step.Name != scenario.FirstLine(step.Run) // each name of its own; the others have their commands
+	named := step.Name != scenario.FirstLine(step.Run) // explicit names must be unique; other steps are named after their command
 	taken := func(o scenario.Step) bool { return o.Name == step.Name }
 	for name, n := step.Name, 2; named && slices.ContainsFunc(s.Steps, taken); n++ {
 		step.Name = fmt.Sprintf("%s (%d)", name, n)
@@ -205,7 +208,7 @@ func (r *Run) begins(step scenario.Step) *Typed {
 	return &Typed{run: r, step: len(s.Steps) - 1}
 }
 
-// Idle returns the time now if nothing happens at it; nil: the last event was at this time.
+// IdleTime returns the current scenario time if it is later than the last event, or nil if an event ran at this time.
 func (r *Run) Idle() *time.Duration {
 	if now := r.Now(); now > r.Kernel.Now().Sub(r.Start) {
 		return &now
@@ -213,7 +216,7 @@ func (r *Run) Idle() *time.Duration {
 	return nil
 }
 
-// Again gives a command that has just been typed the input, and the Ctrl-C, that it had before.
+// ReplayInput gives a newly typed command the keyboard input and the Ctrl-C from a recording.
 func (t *Typed) Again(line Line) {
 	step := t.kept()
 	step.Input, step.Interrupt = line.Input, line.Interrupt
@@ -233,8 +236,8 @@ func (t *Typed) Again(line Line) {
 	session.Live = &live
 }
 
-// Play runs the cluster until the command or the run has ended. stop is asked after each event whether Ctrl-C was
-// pressed; nil: it never is.
+// Wait advances the simulation until the command finishes or the run ends. If stop is not nil, it is called after each
+// event, and returning true interrupts the command like Ctrl-C.
 func (t *Typed) Play(stop func() bool) error {
 	for !t.Done() && !t.run.Ended() {
 		if err := t.run.Step(); err != nil {
@@ -249,7 +252,7 @@ func (t *Typed) Play(stop func() bool) error {
 	return nil
 }
 
-// begun returns the step of the command; nil: it has not begun.
+// findStepRun returns the command's running step, or nil if it has not started.
 func (t *Typed) begun() *stepRun {
 	for i := len(t.run.steps.list) - 1; t.runs == nil && i >= 0; i-- {
 		if run := t.run.steps.list[i]; run.number == t.step {
@@ -259,7 +262,7 @@ func (t *Typed) begun() *stepRun {
 	return t.runs
 }
 
-// kept is where the command is written down.
+// scenarioStep returns the scenario step in which the command is recorded.
 func (t *Typed) kept() *scenario.Step {
 	if run := t.begun(); run != nil {
 		return run.Step
@@ -267,13 +270,13 @@ func (t *Typed) kept() *scenario.Step {
 	return &t.run.Scenario.Steps[t.step]
 }
 
-// Done reports whether the command has ended.
+// Done reports whether the command has finished.
 func (t *Typed) Done() bool {
 	run := t.begun()
 	return run != nil && run.ended
 }
 
-// Exit returns the exit status of a command; -1 if it has not ended.
+// Exit returns the command's exit status, or -1 if it has not finished.
 func (t *Typed) Exit() int {
 	if !t.Done() {
 		return -1
@@ -281,7 +284,7 @@ func (t *Typed) Exit() int {
 	return t.begun().result.Exit
 }
 
-// Result returns the output and the exit status of the command. Until it has ended, the status is -1.
+// Result returns the command's output and exit status. The status is -1 until the command has finished.
 func (t *Typed) Result() StepResult {
 	if !t.Done() {
 		return StepResult{Exit: -1}
@@ -289,16 +292,16 @@ func (t *Typed) Result() StepResult {
 	return t.begun().result
 }
 
-// Read records what the command has read from the keyboard, so that a replay can give it the same input.
+// RecordInput stores the keyboard input that the command read, so that a replay can supply the same input.
 func (t *Typed) Read(text string) { t.kept().Input = text }
 
-// Line returns the command as it can be typed again.
+// Recorded returns the command in a form that can be replayed.
 func (t *Typed) Line() Line {
 	step := t.kept()
 	return Line{step.Run, step.Input, step.Interrupt, step.At}
 }
 
-// Interrupt ends the command as Ctrl-C does, if it has not ended at this instant by itself.
+// Interrupt sends Ctrl-C to the command, unless it finishes on its own at the current instant.
 func (t *Typed) Interrupt() error {
 	r := t.run
 	for at, more := r.Kernel.NextAt(); more && at <= r.Kernel.Now(); at, more = r.Kernel.NextAt() {
@@ -319,33 +322,35 @@ func (t *Typed) Interrupt() error {
 	return nil
 }
 
-// End closes the terminal of the command, if that still works there.
+// CloseTerminal interrupts the command if it is still running, without recording a Ctrl-C for replay.
 func (t *Typed) End() {
 	if run := t.begun(); run != nil && !run.ended {
 		run.session.Interrupt()
 	}
 }
 
-// Leave ends a sandbox, or a part in which somebody types, after that time; step the run until it has Ended.
+// EndAfter makes an interactive session or phase end after the given additional time. The caller must then call Step
+// until Ended returns true.
 func (r *Run) Leave(after time.Duration) {
 	end := max(r.Now()+after, time.Nanosecond)
 	r.Scenario.Duration, r.Scenario.OpenEnded = &end, false
 }
 
-// Save returns a scenario file that replays what was typed so far, exactly. It names its Kubernetes release, so that
-// another default does not change it. savedBy is the version of ksim.
-// copiedFrom may give the files of CopiedFrom other names, which are relative to the new file.
+// Save returns a scenario file that exactly replays the session so far. The file pins the Kubernetes release, so a new
+// default does not affect it. savedBy is the ksim version. copiedFrom optionally renames the files in
+// Scenario.CopiedFrom, relative to the new file.
 func (r *Run) Save(savedBy string, copiedFrom ...string) ([]byte, error) {
 	return r.SaveWith(savedBy, gateway.Recording(r.received), copiedFrom...)
 }
 
-// SaveWith is Save with the value of the section clients: a recording, or the name of a file that has it.
+// SaveWithClients is like Save but takes the value of the "clients" section: either a recording or the name of a file
+// that contains one.
 func (r *Run) SaveWith(savedBy, clients string, copiedFrom ...string) ([]byte, error) {
 	s := r.Scenario
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
 		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.saveUntil().String()}}
 	document := s.Document()
-	if s.Dump == nil { // else the dump decides
+	if s.Dump == nil { // a copied cluster gets its release from the dump
 		document.Put([]string{"cluster", "kubernetes"}, s.Release())
 	}
 	s.RenameCopiedFiles(document, copiedFrom)
@@ -363,9 +368,9 @@ func (r *Run) SaveWith(savedBy, clients string, copiedFrom ...string) ([]byte, e
 	}
 	if len(s.Files) > 0 {
 		files := map[string]map[string]string{}
-		for machine, list := range s.Files { // any order: a map again
+		for machine, list := range s.Files { // any order: the entries are copied into a map
 			files[machine] = map[string]string{}
-			for name, f := range list { // any order: a map again
+			for name, f := range list { // any order: the entries are copied into a map
 				files[machine][name] = f.Text
 			}
 		}
@@ -383,7 +388,7 @@ func (r *Run) SaveWith(savedBy, clients string, copiedFrom ...string) ([]byte, e
 	}
 	var notes []yaml.MapSlice
 	for _, n := range s.Notes {
-		if n.At > r.Now() { // of a time that was undone
+		if n.At > r.Now() { // the note is from a time that the session has rewound past
 			break
 		}
 		notes = append(notes, yaml.MapSlice{{Key: "at", Value: n.At.String()}, {Key: "text", Value: n.Text}})
@@ -394,7 +399,8 @@ func (r *Run) SaveWith(savedBy, clients string, copiedFrom ...string) ([]byte, e
 	return source.Write(file)
 }
 
-// saveUntil is up to a millisecond after now, before anything else happens: what is typed now has begun by then.
+// savedDuration returns the duration for a saved session: up to a millisecond after now and before the next event, so
+// that a command typed now still starts on replay.
 func (r *Run) saveUntil() time.Duration {
 	end := r.Now().Truncate(time.Millisecond) + time.Millisecond
 	if next, more := r.NextAt(); more && next <= end {
@@ -403,7 +409,7 @@ func (r *Run) saveUntil() time.Duration {
 	return max(end, r.Now(), time.Nanosecond)
 }
 
-// saved returns the step as it is written in a file that replays it.
+// toYAML returns the step as it is written in a saved session.
 func (run *stepRun) saved(cluster *spec.Cluster) yaml.MapSlice {
 	var item yaml.MapSlice
 	add := func(key string, value any) { item = append(item, yaml.MapItem{Key: key, Value: value}) }
@@ -428,7 +434,7 @@ func (run *stepRun) saved(cluster *spec.Cluster) yaml.MapSlice {
 	if run.Background || !run.ended {
 		add("background", true)
 	}
-	mistyped := func() bool { return len(shell.Check(run.Run, cluster)) > 0 } // and only its last part ended well
+	mistyped := func() bool { return len(shell.Check(run.Run, cluster)) > 0 } // a script with a typo can still exit 0 if its last command succeeds
 	if run.ended && (run.result.Exit != 0 || !mistyped()) {
 		add("exit", run.result.Exit)
 	} else {
@@ -440,20 +446,21 @@ func (run *stepRun) saved(cluster *spec.Cluster) yaml.MapSlice {
 	return item
 }
 
-// awaited is a condition that a command waits for.
+// conditionWaiter is a shell command that is blocked until a condition holds.
 type awaited struct {
 	cond *condition.Condition
 	held *sim.Future[struct{}]
 	proc *sim.Proc
 }
 
-// judged is a cluster whose commands can wait for conditions.
+// awaitingCluster extends a shell.Cluster so that its commands can wait for CEL conditions.
 type judged struct {
 	shell.Cluster
 	run *Run
 }
 
-// Await has p wait until a condition over the cluster's true state holds. Errors: what is wrong with it.
+// Await blocks p until a condition over the cluster's actual state holds. It returns an error if the condition does not
+// compile or is too expensive to evaluate.
 func (j judged) Await(p *sim.Proc, text string) error {
 	r := j.run
 	cond, issues := r.language.Compile(text)
@@ -474,7 +481,7 @@ func (j judged) Await(p *sim.Proc, text string) error {
 	return err
 }
 
-// lookForAwaited wakes the commands whose condition holds now.
+// wakeWaiters resumes the commands whose conditions now hold.
 func (r *Run) lookForAwaited(changed bool) {
 	left := r.awaited[:0]
 	for _, a := range r.awaited {

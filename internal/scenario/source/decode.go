@@ -8,44 +8,46 @@ import (
 	"time"
 )
 
-// Decoder fills Go values from Nodes, strictly: what the value has no place for is a problem.
+// Decoder strictly decodes Nodes into Go values: any key that the Go type lacks is reported as a problem.
 //
-// Struct fields are named by their tag `yaml`. Further tags: `must:"be there"`, `oneof:"a|b"`, and `doc` for the
-// schema. A type may decode itself (Decodable).
+// Struct fields are named by their `yaml` tag. The tag `must:"be there"` marks a required field, `oneof:"a|b"` lists
+// the allowed values, and `doc` holds the description for the schema. A type can customize decoding by implementing
+// Decodable.
 type Decoder struct {
 	Problems *Problems
 	places   map[any]*Node
 	key      string
 }
 
-// Decodable is a type with a form of its own. Schema returns its JSON Schema.
+// Decodable is implemented by types that decode themselves from a Node and provide their own JSON Schema.
 type Decodable interface {
 	DecodeNode(d *Decoder, n *Node)
 	Schema() map[string]any
 }
 
-// NewDecoder makes a decoder that reports to problems.
+// NewDecoder returns a Decoder that reports errors to problems.
 func NewDecoder(problems *Problems) *Decoder {
 	return &Decoder{Problems: problems, places: map[any]*Node{}}
 }
 
-// Place returns the node that the value behind a pointer was decoded from, nil if the file does not have it.
+// NodeOf returns the node from which the value at pointer was decoded, or nil if the file did not set it.
 func (d *Decoder) Place(pointer any) *Node { return d.places[pointer] }
 
-// Key returns the key whose value a Decodable is about to read: `loss`, `workers`.
+// Key returns the map key, such as "workers", whose value a Decodable is currently decoding.
 func (d *Decoder) Key() string { return d.key }
 
-// Decode fills what pointer points to.
+// Decode decodes n into the value that pointer points to.
 func (d *Decoder) Decode(n *Node, pointer any) { d.value(n, reflect.ValueOf(pointer).Elem(), "") }
 
-// DecodeValue is Decode for a Decodable whose whole value is a scalar: messages name its key.
+// DecodeValue is like Decode, but its error messages name the current key. A Decodable uses it to decode its whole
+// value as a scalar.
 func (d *Decoder) DecodeValue(n *Node, pointer any) {
 	d.value(n, reflect.ValueOf(pointer).Elem(), d.key)
 }
 
 var durationType = reflect.TypeFor[time.Duration]()
 
-// value decodes n into v; what names it for messages: `duration`, `workers`.
+// decodeValue decodes n into v. what is the key to name in error messages, such as "duration".
 func (d *Decoder) value(n *Node, v reflect.Value, what string) {
 	if v.Kind() == reflect.Pointer {
 		if n.Kind == Null {
@@ -120,7 +122,7 @@ func (d *Decoder) structure(n *Node, v reflect.Value, what string) {
 
 func allowed(words []string) string { return "allowed: " + strings.Join(words, ", ") }
 
-// sectionOf returns the key of a type under whose own keys there is this one, "" if there is none.
+// sectionWithKey returns the YAML key of the nested struct in t that has the given key, or "" if there is none.
 func sectionOf(key string, t reflect.Type) string {
 	for _, f := range reflect.VisibleFields(t) {
 		if inner := f.Type; inner.Kind() == reflect.Struct && slices.Contains(Keys(inner), key) {
@@ -130,7 +132,7 @@ func sectionOf(key string, t reflect.Type) string {
 	return ""
 }
 
-// Keys returns the keys of a struct type, in its order.
+// Keys returns the YAML keys of a struct type, in field order.
 func Keys(t reflect.Type) []string {
 	var keys []string
 	for _, f := range reflect.VisibleFields(t) {
@@ -154,7 +156,7 @@ func (d *Decoder) list(n *Node, v reflect.Value, what string) {
 	}
 }
 
-// mapping decodes maps with scalar or struct values; their places are those of the keys: see MapPlace.
+// decodeMap decodes a YAML map into a Go map with string keys.
 func (d *Decoder) mapping(n *Node, v reflect.Value, what string) {
 	if n.Kind == Null {
 		return
@@ -204,7 +206,8 @@ func (d *Decoder) scalar(n *Node, v reflect.Value, what string) {
 	}
 }
 
-// Want reports whether n is of that kind, and a problem if not.
+// ExpectKind reports whether n has the given kind. If not, it records a problem that names the key (what) and the
+// expected form (wanted).
 func (d *Decoder) Want(n *Node, kind Kind, what, wanted string) bool {
 	if n.Kind == kind {
 		return true
@@ -220,7 +223,7 @@ func (d *Decoder) Want(n *Node, kind Kind, what, wanted string) bool {
 	return false
 }
 
-// ReadDuration reads a duration that is not negative.
+// ReadDuration decodes a non-negative duration. On failure it records a problem and returns false.
 func (d *Decoder) ReadDuration(n *Node, what string) (length time.Duration, ok bool) {
 	const wanted = "want a duration as 90s, 1m30s, 500ms"
 	if n.Kind != Scalar {
@@ -242,7 +245,7 @@ func (d *Decoder) ReadDuration(n *Node, what string) (length time.Duration, ok b
 	return length, true
 }
 
-// AnyScalar reads text, a number or a boolean as text.
+// AnyScalar returns a string, number or boolean as a string. For any other node it records a problem and returns false.
 func (d *Decoder) AnyScalar(n *Node, what string) (text string, ok bool) {
 	if !d.Want(n, Scalar, what, "text or a number") {
 		return "", false

@@ -1,12 +1,12 @@
-// Package source reads YAML so that everything that is wrong with it can be told with its place in the file.
+// Package source parses and decodes YAML while tracking positions, so that every error can be reported with its line
+// and column.
 //
-// It models a document as a tree of Nodes with positions, aliases resolved, and a list of Problems that is reported as
-// a whole.
+// A document is a tree of Nodes with positions and resolved aliases. Errors are collected in Problems and reported
+// together.
 //
-// It leaves out tags, merge keys and several documents in one file; each is a problem of the file.
+// Parse does not support tags, merge keys or multiple documents per file, and reports each as an error.
 //
-// What always holds: no input makes it panic, use memory out of proportion, or report a problem without a line and a
-// column.
+// No input may cause a panic, disproportionate memory use, or an error without a position.
 //
-// It is plain functions. Start reading at Parse, then Node.
+// Start reading at Parse, then Node.
 package source

@@ -7,10 +7,10 @@ import (
 	"unicode/utf8"
 )
 
-// Kind is the shape of a Node.
+// Kind is the type of a YAML Node: null, scalar, list or map.
 type Kind int
 
-// The kinds.
+// The kinds of YAML nodes.
 const (
 	Null Kind = iota
 	Scalar
@@ -18,45 +18,45 @@ const (
 	Map
 )
 
-// Style is how a scalar is written.
+// Style is the YAML notation of a scalar: plain, quoted or block.
 type Style int
 
-// The styles.
+// The styles of YAML scalars.
 const (
 	Plain Style = iota
 	Quoted
-	Block // | or >
+	Block // a block scalar, introduced by | or >
 )
 
-// Node is a value of the document and where it stands.
+// Node is a YAML value together with its position in the file.
 type Node struct {
 	Kind         Kind
 	Line, Column int
-	Text         string // of a scalar, after substitution
+	Text         string // a scalar's value, after parameter substitution
 	Style        Style
-	Items        []*Node // of a list
-	Pairs        []Pair  // of a map, in the order of the file
+	Items        []*Node // a list's elements
+	Pairs        []Pair  // a map's entries, in file order
 
 	document *document
-	edits    []edit // substitutions made in Text
-	form     *Node  // what the text stands for, where it is a parameter that is a list or a map
+	edits    []edit // the parameters that were substituted into Text
+	form     *Node  // the list or map that the node stands for, if it is a single parameter with such a value
 }
 
-// Pair is a key of a map and its value.
+// Pair is one key-value entry of a YAML map.
 type Pair struct{ Key, Value *Node }
 
-// edit is a parameter in a text.
+// substitution records one ${name} parameter that was replaced in a scalar.
 type edit struct {
-	at, was, is int // offset in the text as written; lengths before and after
+	at, was, is int // offset in the original text, and the lengths before and after substitution
 	name, value string
 }
 
 type document struct {
 	lines []string
-	grown int // bytes that parameters have added
+	grown int // total bytes added by parameter substitution
 }
 
-// Get returns the value of a key, nil if the map has none, or is none.
+// Get returns the value for a key, or nil if n is nil, is not a map, or lacks the key.
 func (n *Node) Get(key string) *Node {
 	if n == nil {
 		return nil
@@ -69,18 +69,18 @@ func (n *Node) Get(key string) *Node {
 	return nil
 }
 
-// Set adds a key of a map with a text that the file does not have: it stands where the map does.
+// Set appends a scalar entry to a map. The new nodes take the map's position in the file.
 func (n *Node) Set(key, text string) {
 	n.Pairs = append(n.Pairs, Pair{&Node{Kind: Scalar, Line: n.Line, Column: n.Column, Text: key, document: n.document},
 		&Node{Kind: Scalar, Line: n.Line, Column: n.Column, Text: text, document: n.document}})
 }
 
-// Delete removes a key of a map, if the map has it.
+// Delete removes a key from a map, if present.
 func (n *Node) Delete(key string) {
 	n.Pairs = slices.DeleteFunc(slices.Clone(n.Pairs), func(p Pair) bool { return p.Key.Text == key })
 }
 
-// Describe names what the node is, for messages: `the number 5`, `a list`.
+// Describe returns a short description of the node for error messages, such as "the number 5" or "a list".
 func (n *Node) Describe() string {
 	switch n.Kind {
 	case Null:
@@ -126,17 +126,17 @@ func IsNumber(s string) bool {
 	return digits
 }
 
-// IsText reports whether YAML reads the scalar as text.
+// IsText reports whether the node is a YAML string rather than a number or a boolean.
 func (n *Node) IsText() bool {
 	return n.Kind == Scalar && (n.Style != Plain || n.Substituted() ||
 		!IsNumber(n.Text) && n.Text != "true" && n.Text != "false")
 }
 
-// Substituted reports whether parameters were put into the text.
+// Substituted reports whether any parameter was substituted into the scalar.
 func (n *Node) Substituted() bool { return len(n.edits) > 0 }
 
-// Place returns the line and column of a byte offset of the scalar's text; where that cannot be told exactly, as in
-// folded text, the place where the scalar begins.
+// Position returns the line and column of a byte offset in the scalar's text. If the exact position cannot be
+// determined, as in folded text, it returns the start of the scalar.
 func (n *Node) Place(offset int) (line, column int) {
 	offset = n.asWritten(offset)
 	text := n.document.writtenText(n)
@@ -158,7 +158,7 @@ func (n *Node) Place(offset int) (line, column int) {
 }
 
 func (n *Node) placeInBlock(before string) (line, column int) {
-	first := n.Line // lines[n.Line] is the line below the indicator
+	first := n.Line // n.Line is 1-based, so lines[n.Line] is the line after the block indicator
 	indent := -1
 	for i := first; i < len(n.document.lines); i++ {
 		if trimmed := strings.TrimLeft(n.document.lines[i], " "); trimmed != "" {
@@ -174,11 +174,11 @@ func (n *Node) placeInBlock(before string) (line, column int) {
 	return first + 1 + down, indent + 1 + utf8.RuneCountInString(last)
 }
 
-// asWritten translates an offset of the text after substitution to one of the text before.
+// originalOffset converts an offset in the substituted text to the corresponding offset in the original text.
 func (n *Node) asWritten(offset int) int {
 	shift := 0
 	for _, e := range n.edits {
-		start := e.at + shift // in the new text
+		start := e.at + shift // the offset of this substitution in the new text
 		if offset < start {
 			break
 		}
@@ -190,7 +190,8 @@ func (n *Node) asWritten(offset int) int {
 	return offset - shift
 }
 
-// writtenText is the text before substitution, as far as lengths are concerned.
+// originalText reconstructs a scalar's text before substitution, with each parameter replaced by filler of the same
+// length.
 func (d *document) writtenText(n *Node) string {
 	if len(n.edits) == 0 {
 		return n.Text
@@ -208,7 +209,7 @@ func (d *document) writtenText(n *Node) string {
 	return b.String()
 }
 
-// standsAt reports whether the text stands in the file in one line, character by character.
+// appearsVerbatim reports whether a scalar's text appears in the file on a single line and without escapes.
 func (d *document) standsAt(n *Node, text string) bool {
 	if n.Line < 1 || n.Line > len(d.lines) {
 		return false
@@ -228,7 +229,7 @@ func (d *document) standsAt(n *Node, text string) bool {
 	return strings.HasPrefix(there, text)
 }
 
-// Offset returns the byte offset in text of a line and column, both from 1.
+// Offset converts a 1-based line and column to a byte offset in text.
 func Offset(text string, line, column int) int {
 	offset := 0
 	for ; line > 1; line-- {
@@ -246,8 +247,8 @@ func Offset(text string, line, column int) int {
 	return len(text)
 }
 
-// Find returns the node at a path as field errors write it: spec.containers[0].image, metadata.labels[app]. Where the
-// path leads to nothing it is the nearest node above.
+// Find returns the node at a Kubernetes field path, such as spec.containers[0].image or metadata.labels[app]. If the
+// path does not exist, it returns the closest existing ancestor.
 func (n *Node) Find(path string) *Node {
 	for path != "" && n != nil {
 		var key string
@@ -286,7 +287,7 @@ func (n *Node) child(key string) *Node {
 	return n.Get(key)
 }
 
-// Key returns the key node of a map's entry, nil if there is none.
+// Key returns the key node of a map entry, or nil if the map has no such key.
 func (n *Node) Key(key string) *Node {
 	for _, p := range n.Pairs {
 		if p.Key.Text == key {

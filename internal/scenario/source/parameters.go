@@ -6,17 +6,18 @@ import (
 	"strings"
 )
 
-// Value is what a parameter stands for.
+// ParamValue is the value of a ${name} parameter.
 type Value struct {
 	Text string
-	Form *Node // the list or map that it is; nil: it is text, a number or a boolean
+	Form *Node // the parsed value if it is a list or a map; nil for scalars
 }
 
-// MaxGrown is how many bytes parameters may add to a file. chosen: a few times what a file may have.
+// MaxSubstitutedBytes limits how many bytes parameter substitution may add to a file. A heuristic: a few times the
+// maximum file size.
 const MaxGrown = 4 * MaxBytes
 
-// ReadValue returns the value of a parameter that the file has. In a text, a list or a map is written as JSON, which
-// YAML and CEL read, too.
+// ReadValue converts a YAML node to a parameter value. The text form of a list or map is JSON, which is also valid YAML
+// and CEL.
 func ReadValue(n *Node) Value {
 	if n.Kind != List && n.Kind != Map {
 		return Value{Text: n.Text}
@@ -25,13 +26,13 @@ func ReadValue(n *Node) Value {
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(n.plain()); err != nil {
-		return Value{Form: n} // cannot fail: there is nothing in it but maps, lists and text
+		return Value{Form: n} // unreachable: the value contains only maps, lists and scalars
 	}
 	return Value{Text: strings.TrimSpace(text.String()), Form: n}
 }
 
-// ParseValue returns the value of a parameter as it is typed, in the place of at. Text in brackets or braces is a list
-// or a map, too, where one is wanted.
+// ParseValue parses a parameter value given on the command line, which replaces the node at and takes its position.
+// Text in brackets or braces can also be used as a list or a map.
 func ParseValue(text string, at *Node) Value {
 	v := Value{Text: text}
 	if !strings.HasPrefix(text, "[") && !strings.HasPrefix(text, "{") {
@@ -40,20 +41,20 @@ func ParseValue(text string, at *Node) Value {
 	problems := &Problems{}
 	if form := Parse([]byte(text), problems); form != nil && problems.Err() == nil && form.Kind != Scalar {
 		form.moveTo(at)
-		if v.Form = form; at.Kind != Scalar { // what it replaces is written like that in a text, too
+		if v.Form = form; at.Kind != Scalar { // the replaced list or map would be substituted as JSON, so do the same here
 			return ReadValue(form)
 		}
 	}
 	return v
 }
 
-// Put sets a value below a map, where a path of keys leads, and makes the maps that are missing. In messages it stands
-// where the nearest thing does that the file has.
+// Put sets the value at a path of keys, creating intermediate maps as needed. New nodes take the position of the
+// closest existing ancestor.
 func (n *Node) Put(path []string, text string) {
 	if n.form != nil {
 		n = n.form
 	}
-	if n.Kind != Map { // nothing, or what gives way
+	if n.Kind != Map { // replace a null or any other non-map value
 		*n = Node{Kind: Map, Line: n.Line, Column: n.Column, document: n.document}
 	}
 	if n.Get(path[0]) == nil {
@@ -71,8 +72,8 @@ func (n *Node) Put(path []string, text string) {
 	*value = Node{Kind: Scalar, Line: value.Line, Column: value.Column, Text: text, document: value.document}
 }
 
-// Filled returns a map without some of its keys, and with the entries of another whose keys it lacks then. In messages
-// those of another file stand where at does.
+// WithDefaults returns a copy of a map with the keys in without removed, and with entries from the map from added for
+// any keys that are then missing. Entries from another file take the position of at.
 func (n *Node) Filled(without []string, from, at *Node) *Node {
 	filled := *n
 	filled.Pairs = slices.DeleteFunc(slices.Clone(n.Pairs), func(p Pair) bool {
@@ -90,7 +91,7 @@ func (n *Node) Filled(without []string, from, at *Node) *Node {
 	return &filled
 }
 
-// moveTo says that a node and all below it stand where another one does.
+// setPosition gives a node and all its descendants the file position of another node.
 func (n *Node) moveTo(at *Node) {
 	if n == nil {
 		return
@@ -105,7 +106,7 @@ func (n *Node) moveTo(at *Node) {
 	}
 }
 
-// plain returns the node as encoding/json takes it.
+// toJSONValue converts the node to a value that encoding/json can marshal.
 func (n *Node) plain() any {
 	switch n.Kind {
 	case List:
@@ -129,7 +130,7 @@ func (n *Node) plain() any {
 	return nil
 }
 
-// size is about how many bytes the node would have in a file.
+// size returns the approximate number of bytes that the node would occupy in a file.
 func (n *Node) size() int {
 	size := len(n.Text) + 1
 	for _, item := range n.Items {
@@ -141,16 +142,16 @@ func (n *Node) size() int {
 	return size
 }
 
-// Parameters says what to do with ${name} in a text.
+// Parameters holds the callbacks that Substitute uses to resolve ${name} references.
 type Parameters struct {
 	Value func(name string) (Value, bool)
-	// Unknown is told of names that Value does not have; they are left as they are. nil: they may mean something else.
+	// Unknown, if set, is called for each name that Value does not know. Such references are left unchanged in any case.
 	Unknown func(n *Node, offset int, name string)
-	// TooLarge is told once that the parameters make the file too large.
+	// TooLarge is called once if substitution exceeds the size limit.
 	TooLarge func(n *Node, limit int)
 }
 
-// Substitute puts the values of parameters in the place of ${name}, in all text at and below n.
+// Substitute replaces ${name} with the parameter's value in every scalar at or below n.
 func (n *Node) Substitute(p *Parameters) {
 	switch n.Kind {
 	case Scalar:
@@ -172,7 +173,7 @@ func (n *Node) substitute(p *Parameters) {
 		return
 	}
 	var b strings.Builder
-	text, done := n.Text, 0 // up to where text is in b
+	text, done := n.Text, 0 // done is the length of the prefix of text that has been copied to b
 	for at := strings.Index(text, "${"); at >= 0; {
 		end := strings.IndexByte(text[at:], '}')
 		if end < 0 {
@@ -201,7 +202,8 @@ func (n *Node) substitute(p *Parameters) {
 	n.Text = b.String() + text[done:]
 }
 
-// grow counts what a value adds to the file; it returns false when that is too much.
+// accountForGrowth adds a value's size to the document's substitution total. It returns false if that exceeds the
+// limit.
 func (n *Node) grow(value Value, p *Parameters) bool {
 	before := n.document.grown
 	n.document.grown += len(value.Text)

@@ -32,12 +32,13 @@ type dialect struct {
 	kubectl   bool // accept merge keys (<<) and tags, as kubectl does
 }
 
-// Unmarked returns text without the byte order mark and the carriage returns that some editors write.
+// NormalizeText removes a leading byte order mark and converts CRLF line endings to LF.
 func Unmarked(data []byte) string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(data), "\ufeff"), "\r\n", "\n")
 }
 
-// Parse reads one YAML document. It returns nil when there is none or when it is not YAML; problems then say why.
+// Parse parses a single YAML document. If the input is empty or is not valid YAML, it records the reason in problems
+// and returns nil.
 func Parse(data []byte, problems *Problems) *Node {
 	return parseDocument(data, dialect{maxBytes: MaxBytes, maxTokens: 40_000, maxValues: MaxValues}, problems)
 }
@@ -73,7 +74,7 @@ func parseDocument(data []byte, rules dialect, problems *Problems) *Node {
 	return parse(text, lines, rules, problems)
 }
 
-// explain words what people stumble over in terms of what they wrote.
+// explainSyntaxError rewrites the YAML parser's messages for common mistakes as advice on how to fix them.
 func explain(message string) string {
 	switch {
 	case strings.HasPrefix(message, "found character '\t'"):
@@ -94,11 +95,11 @@ func explain(message string) string {
 	return message
 }
 
-// quoted is said of what YAML takes for a tag: mostly it is the "not" of a condition.
+// quoteConditionHint is shown when YAML parses "!" as a tag, which usually means an unquoted CEL negation.
 const quoted = "a condition with ! must be in quotes"
 
 func parse(text string, lines []string, rules dialect, problems *Problems) (root *Node) {
-	// goccy/go-yaml has panicked on malformed input before; for a user it is still a mistake of the file.
+	// goccy/go-yaml has been known to panic on malformed input. Report that as a syntax error in the user's file.
 	defer func() {
 		if v := recover(); v != nil {
 			problems.Add(1, 1, "not YAML: %v", v)
@@ -131,7 +132,7 @@ func parse(text string, lines []string, rules dialect, problems *Problems) (root
 			continue
 		}
 		switch doc.Body.Type() {
-		case ast.CommentType, ast.NullType, ast.DirectiveType: // the parser takes %YAML 1.2 for a document
+		case ast.CommentType, ast.NullType, ast.DirectiveType: // the parser treats a "%YAML 1.2" directive as a document
 		default:
 			bodies = append(bodies, doc)
 		}
@@ -181,11 +182,11 @@ func oversizedMap(tokens token.Tokens) *token.Position {
 	return nil
 }
 
-// builder makes Nodes of goccy's tree.
+// treeBuilder converts a goccy/go-yaml syntax tree to Nodes.
 type builder struct {
 	problems *Problems
 	anchors  map[string]ast.Node
-	open     []string // aliases being resolved
+	open     []string // aliases currently being resolved, for cycle detection
 	count    int
 	aliased  int // how many of the counted values come from aliases
 	rules    dialect
@@ -324,8 +325,9 @@ func place(n *Node, t *token.Token) {
 	}
 }
 
-// tooDeep looks for nesting that would make a recursive reader use memory out of proportion: brackets of flow style,
-// and `- - -` or `? ? ?` chains in block style. What it counts inside quoted text does no harm up to the limit.
+// findExcessiveNesting detects nesting deep enough to make the recursive parser use excessive memory: flow-style
+// brackets, and chains such as "- - -" or "? ? ?" in block style. It also counts characters inside quoted text, which
+// is harmless given the generous limit.
 func tooDeep(text string) (line, column int, deep bool) {
 	depth := 0
 	for i, l := range strings.Split(text, "\n") {

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// Problem is one thing that is wrong with a file.
+// Problem is an error or warning at a position in a file.
 type Problem struct {
 	File    string `json:"file"`
-	Line    int    `json:"line"`   // from 1; 0 if the problem is in the command line
-	Column  int    `json:"column"` // from 1
+	Line    int    `json:"line"`   // 1-based; 0 if the problem is on the command line
+	Column  int    `json:"column"` // 1-based column number
 	Message string `json:"message"`
 }
 
@@ -22,16 +22,16 @@ func (p Problem) String() string {
 	return fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Message)
 }
 
-// Problems is everything that is wrong, in the order of the file. As an error it is one problem a line.
+// Problems collects all errors found in a file. As an error, it prints one problem per line, in file order.
 type Problems struct {
 	File    string
-	Wanted  string // what a file has, for one that is empty
+	Wanted  string // describes the expected content, for the error about an empty file
 	list    []Problem
-	settled map[[2]int]bool // places where what comes later would only follow from what was said
+	settled map[[2]int]bool // line and column positions at which follow-up errors are suppressed
 }
 
-// Settle says that reading has ended. What is found from now on at a place that has a problem is left out: it would
-// judge a value that could not be read.
+// SuppressFollowUps marks the end of decoding. Later problems at a position that already has one are dropped, because
+// they would concern a value that failed to decode.
 func (p *Problems) Settle() {
 	p.settled = map[[2]int]bool{}
 	for _, problem := range p.list {
@@ -39,13 +39,14 @@ func (p *Problems) Settle() {
 	}
 }
 
-// maxShown is how many problems an error writes. chosen: more is no help.
+// maxShown limits how many problems an error message lists. A heuristic: more would not help the user.
 const maxShown = 100
 
-// maxKept is how many problems are collected. chosen: a file with more is no scenario, and each costs time.
+// maxKept limits how many problems are collected. A heuristic: a file with more is not a scenario, and each problem
+// takes time to format.
 const maxKept = 1000
 
-// Add records a problem at a place.
+// Add records a problem at the given line and column.
 func (p *Problems) Add(line, column int, format string, args ...any) {
 	if p.settled[[2]int{line, column}] || len(p.list) >= maxKept {
 		return
@@ -57,7 +58,7 @@ func (p *Problems) Add(line, column int, format string, args ...any) {
 	p.list = append(p.list, Problem{p.File, max(line, 1), max(column, 1), message})
 }
 
-// At records a problem where a node begins.
+// At records a problem at the start of a node, or at the start of the file if the node is nil.
 func (p *Problems) At(n *Node, format string, args ...any) {
 	if n == nil {
 		p.Add(1, 1, format, args...)
@@ -66,7 +67,7 @@ func (p *Problems) At(n *Node, format string, args ...any) {
 	p.Add(n.Line, n.Column, "%s", n.tell(format, args))
 }
 
-// Within records a problem at a byte offset of a scalar's text.
+// AtOffset records a problem at a byte offset within a scalar's text.
 func (p *Problems) Within(n *Node, offset int, format string, args ...any) {
 	if n == nil || len(p.list) >= maxKept {
 		p.Add(1, 1, format, args...)
@@ -76,7 +77,8 @@ func (p *Problems) Within(n *Node, offset int, format string, args ...any) {
 	p.Add(line, column, "%s", n.tell(format, args))
 }
 
-// tell writes a message about a node. It names the parameters in a text, unless it quotes them as they were typed.
+// formatMessage formats an error message about a node. It appends the value of each substituted parameter, unless the
+// message already quotes that value.
 func (n *Node) tell(format string, args []any) string {
 	message := format
 	if len(args) > 0 {
@@ -90,7 +92,7 @@ func (n *Node) tell(format string, args []any) string {
 	return message
 }
 
-// List returns the problems in the order of the file, each once.
+// List returns the problems in file order, without duplicates.
 func (p *Problems) List() []Problem {
 	sorted := slices.Clone(p.list)
 	slices.SortStableFunc(sorted, func(a, b Problem) int {
@@ -99,7 +101,7 @@ func (p *Problems) List() []Problem {
 	return slices.Compact(sorted)
 }
 
-// Err returns p as an error, nil when nothing is wrong.
+// Err returns p as an error, or nil if there are no problems.
 func (p *Problems) Err() error {
 	if len(p.list) == 0 {
 		return nil
@@ -107,7 +109,7 @@ func (p *Problems) Err() error {
 	return p
 }
 
-// Error writes one problem a line.
+// Error formats the problems one per line, up to maxShown of them.
 func (p *Problems) Error() string {
 	list := p.List()
 	lines := make([]string, 0, min(len(list), maxShown)+1)
@@ -121,7 +123,7 @@ func (p *Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Suggest returns ` (did you mean "x"?)` for the allowed word nearest to got, or "" when none is near.
+// Suggest returns ` (did you mean "x"?)` with the allowed word most similar to got, or "" if none is similar.
 func Suggest(got string, allowed []string) string {
 	best, distance := "", max(2, len(got)/3)+1
 	for _, word := range allowed {
@@ -135,10 +137,10 @@ func Suggest(got string, allowed []string) string {
 	return fmt.Sprintf(" (did you mean %q?)", best)
 }
 
-// Nearest returns the words that may be written instead of got, for a message. Those like it come first, the others
-// keep their order, and a long list is cut.
+// Nearest orders the allowed words for an error message about got. Similar words come first, the rest keep their order,
+// and a long list is truncated.
 func Nearest(got string, words []string) []string {
-	const most = 27 // nearly all keys of a scenario
+	const most = 27 // enough to list nearly all top-level keys of a scenario
 	got = strings.ToLower(got)
 	far := max(2, len(got)/3) + 1
 	rank := func(word string) int {
@@ -156,7 +158,8 @@ func Nearest(got string, words []string) []string {
 	return append(sorted[:most:most], fmt.Sprintf("and %d more", len(sorted)-most))
 }
 
-// editDistance is Levenshtein's, given up at limit.
+// editDistance returns the Levenshtein distance between a and b. It returns limit early if they are too long or differ
+// too much in length.
 func editDistance(a, b string, limit int) int {
 	if len(a) > 60 || len(b) > 60 || len(a)-len(b) >= limit || len(b)-len(a) >= limit {
 		return limit
@@ -180,15 +183,15 @@ func editDistance(a, b string, limit int) int {
 	return row[len(b)]
 }
 
-// In records a problem in another file, one that this file names.
+// AddInFile records a problem in another file that this file refers to.
 func (p *Problems) In(file string, line, column int, message string) {
 	p.list = append(p.list, Problem{file, max(line, 1), max(column, 1), message})
 }
 
-// Merge takes over the problems of another file.
+// Merge appends the problems of another file.
 func (p *Problems) Merge(other *Problems) { p.list = append(p.list, other.list...) }
 
-// Of returns the problems of one file as an error, nil if it has none.
+// ErrForFile returns the problems in the named file as an error, or nil if it has none.
 func (p *Problems) Of(file string) error {
 	one := &Problems{File: file}
 	for _, problem := range p.list {

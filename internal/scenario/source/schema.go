@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Schema returns the JSON Schema of a Go type as Decode reads it.
+// Schema returns the JSON Schema of the YAML that Decode accepts for a Go type.
 func Schema(t reflect.Type) map[string]any {
 	if own, ok := reflect.New(t).Interface().(Decodable); ok {
 		return own.Schema()
@@ -31,12 +31,12 @@ func Schema(t reflect.Type) map[string]any {
 	return map[string]any{"type": "string"}
 }
 
-// OrParameter is the schema of any of some forms, or of a ${name} in their place.
+// OrParameter returns a schema that accepts any of the given schemas, or a string that contains a ${name} parameter.
 func OrParameter(forms ...any) map[string]any {
 	return map[string]any{"anyOf": append(forms, map[string]any{"type": "string", "pattern": `\$\{`})}
 }
 
-// DurationSchema is the schema of a duration.
+// DurationSchema returns the JSON Schema of a duration.
 func DurationSchema() map[string]any {
 	return map[string]any{"type": []string{"string", "integer"}, "pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$|\$\{`,
 		"description": "a duration as 90s, 1m30s, 500ms"}
@@ -69,8 +69,8 @@ func structSchema(t reflect.Type) map[string]any {
 	return schema
 }
 
-// JSONKeys returns the keys that a map may have at a path of an object of type t, which JSON is read into. nil: any, or
-// it is no map.
+// JSONKeys returns the JSON field names of the struct at the given path within type t. It returns nil if the path does
+// not lead to a struct.
 func JSONKeys(t reflect.Type, path string) []string {
 	for _, name := range strings.FieldsFunc(path, func(r rune) bool { return r == '.' || r == '[' }) {
 		t = plainType(t)
@@ -103,7 +103,7 @@ func jsonKey(f reflect.StructField) string {
 	return key
 }
 
-// plainType returns what pointers lead to and lists consist of.
+// elementType strips all pointer and slice layers from a type.
 func plainType(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()

@@ -8,18 +8,17 @@ import (
 	"unicode"
 )
 
-// Candidate is something that a mistyped name may have meant.
+// Candidate is a valid name that Similar may suggest for a mistyped one.
 type Candidate struct {
 	Name  string
-	Title string // may be empty
+	Title string // optional description whose words are also matched
 }
 
-// maxSimilar is how many names Similar returns at most: as many as fit into one line.
+// maxSimilar is the maximum number of names that Similar returns, so that they fit on one line.
 const maxSimilar = 4
 
-// Similar returns the few names that are most like a mistyped one, the best first. If some differ from it only by a
-// typo, it returns these. Otherwise it compares the words of names and titles. Of equally good candidates, the earlier
-// ones win.
+// Similar returns the candidate names most similar to a mistyped name, best first. Names that differ only by a typo are
+// preferred; if there are none, it matches individual words of names and titles. Ties go to the earlier candidate.
 func Similar(name string, candidates []Candidate) []string {
 	name = strings.ToLower(name)
 	scores := typoScores(name, candidates)
@@ -40,7 +39,8 @@ func Similar(name string, candidates []Candidate) []string {
 	return names
 }
 
-// typoScores gives a point to the candidates at the smallest edit distance from the name, if that is a typo's.
+// typoScores gives one point to each candidate at the smallest edit distance from name, provided that the distance is
+// small enough to be a typo.
 func typoScores(name string, candidates []Candidate) []int {
 	tooFar := min(len(name)/3, 2) + 1
 	smallest := tooFar
@@ -58,12 +58,12 @@ func typoScores(name string, candidates []Candidate) []int {
 	return scores
 }
 
-// wordScores gives points for each word that a candidate shares with the name. The weights are a heuristic: a word in
-// a name counts more than one in a title, and most at the same position.
+// wordScores gives points for each word that a candidate shares with name. The weights are a heuristic: a match in the
+// candidate's name counts more than one in its title, and a match at the same position counts most.
 func wordScores(name string, candidates []Candidate) []int {
 	const samePosition, inName, inTitle = 5, 4, 3
 	words := splitWords(name)
-	words = words[:min(len(words), 10)] // a name from a file may be very long
+	words = words[:min(len(words), 10)] // bound the work, since a name from a file may be very long
 	scores := make([]int, len(candidates))
 	for i, candidate := range candidates {
 		nameWords := splitWords(candidate.Name)
@@ -89,7 +89,7 @@ func splitWords(text string) []string {
 	})
 }
 
-// similarWords reports whether two words are equal, or long enough and differ only by an ending or a typo.
+// similarWords reports whether two words are equal or, if they are long enough, differ only by a suffix or a typo.
 func similarWords(a, b string) bool {
 	shorter := min(len(a), len(b))
 	switch {
@@ -97,7 +97,7 @@ func similarWords(a, b string) bool {
 		return a == b
 	case strings.HasPrefix(a, b) || strings.HasPrefix(b, a):
 		return true
-	case shorter < 5 || a[0] != b[0]: // brain is no typo for drain
+	case shorter < 5 || a[0] != b[0]: // require the same first letter, so that "brain" does not match "drain"
 		return false
 	}
 	distance := editDistance(a, b, 3)

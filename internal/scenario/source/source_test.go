@@ -13,7 +13,7 @@ func TestOffsetsOfScalarsAreFoundInTheFile(t *testing.T) {
 	root := Parse([]byte("block: |\n  foo\n  bar ${x} baz\nquoted: 'some ${x} baz'\nplain: some  baz\nfolded: >\n  some\n  baz\n"), problems)
 	require.NoError(t, problems.Err())
 	root.Substitute(&Parameters{Value: func(string) (Value, bool) { return Value{Text: "a longer text"}, true }})
-	for key, place := range map[string][2]int{ // any order: independent
+	for key, place := range map[string][2]int{ // any order: each test case is independent
 		"block": {3, 12}, "quoted": {4, 20}, "plain": {5, 14}, "folded": {7, 8},
 	} {
 		node := root.Get(key)
@@ -22,7 +22,7 @@ func TestOffsetsOfScalarsAreFoundInTheFile(t *testing.T) {
 	}
 }
 
-// Nobody has typed "1m2 minutes": a message says which parameter is behind it.
+// The user never typed "1m2 minutes", so the error must name the parameter that produced it.
 func TestAMessageNamesTheParametersInAText(t *testing.T) {
 	problems := &Problems{File: "f"}
 	root := Parse([]byte("at: 1m${outage}\nafter: ${outage}\n"), problems)
@@ -60,7 +60,7 @@ func TestSuggestionsAreNearTheWord(t *testing.T) {
 	require.Empty(t, Suggest("database", words))
 }
 
-// After a mistyped field, similar ones are listed first, and only a part of a long list.
+// The error for a mistyped field lists similar fields first and truncates a long list.
 func TestAllowedWordsBeginWithTheNearest(t *testing.T) {
 	require.Equal(t, []string{"answer", "ask", "before"}, Nearest("answers", []string{"ask", "before", "answer"}))
 	require.Equal(t, []string{"timeLimit", "pass"}, Nearest("limit", []string{"pass", "timeLimit"}))
@@ -74,7 +74,7 @@ func TestPathsOfFieldErrorsLeadToNodes(t *testing.T) {
 	require.Equal(t, 3, root.Find("spec.containers[0].ports[0]").Line)
 }
 
-// YAML takes ! for the beginning of a tag, and says so in words that do not help whoever meant "not".
+// YAML treats "!" as the start of a tag, and the parser's error does not help a user who meant negation.
 func TestConditionsWithoutQuotesAreToldToHaveThem(t *testing.T) {
 	for _, text := range [...]string{"{that: all(p, !has(p))}", "{that: !any(p, true)}", "that: !a && b", "that: !a"} {
 		problems := &Problems{File: "f"}
@@ -83,7 +83,7 @@ func TestConditionsWithoutQuotesAreToldToHaveThem(t *testing.T) {
 	}
 }
 
-// Kubernetes objects may be longer than a scenario, and merge maps; they cannot explode either.
+// Kubernetes manifests may be longer than a scenario and may use merge keys, but alias expansion must still be bounded.
 func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 	problems := &Problems{File: "f"}
 	root := ParseManifest([]byte("base: &base {a: 1, b: 2}\nmore:\n  <<: *base\n  b: '3'\n"), problems)
@@ -100,7 +100,7 @@ func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 	for i := range 9 {
 		bomb += fmt.Sprintf("b%d: &a%d [%s]\n", i, i+1, strings.Repeat(fmt.Sprintf("*a%d, ", i), 10))
 	}
-	for text, want := range map[string]string{ // any order: independent
+	for text, want := range map[string]string{ // any order: each test case is independent
 		bomb:                                  "more than 100000 values",
 		"a: &a {b: *a}":                       "contains itself",
 		manyKeys:                              "more than 10000 keys",
@@ -112,7 +112,7 @@ func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 	}
 }
 
-// What is written is read again as it was: texts stay texts, and numbers keep their digits.
+// Parsing the output of Write must give the original tree: strings stay strings, and numbers keep their digits.
 func TestWrittenFilesAreReadTheSame(t *testing.T) {
 	text := "a: 1.30\non: k\nrun: l\nb: '1.30'\nc: {d: [true, 'true', 5], e: , i: [1m, a/b-c]}\nf: |\n  one\n\n    two\ng: \" x\\n y\\n\"\nh: '!a && b: \"c\" # d'\n"
 	root := Parse([]byte(text), &Problems{})
@@ -125,7 +125,7 @@ func TestWrittenFilesAreReadTheSame(t *testing.T) {
 	require.Contains(t, string(written), "\non: k\n")
 }
 
-// shape is a node without its place.
+// withoutPositions converts a node to a comparable value that omits file positions.
 func shape(n *Node) any {
 	switch n.Kind {
 	case List:

@@ -11,7 +11,7 @@ import (
 	"github.com/goccy/go-yaml/ast"
 )
 
-// Write returns a value as a YAML file; parts of it may be Nodes.
+// Write encodes a value as a YAML file. The value may contain Nodes.
 func Write(value any) ([]byte, error) {
 	root, err := yaml.ValueToNode(value, yaml.UseLiteralStyleIfMultiline(true), yaml.IndentSequence(true))
 	if err != nil {
@@ -21,7 +21,7 @@ func Write(value any) ([]byte, error) {
 		pairs := n.(*ast.MappingNode).Values
 		step := slices.ContainsFunc(pairs, func(v *ast.MappingValueNode) bool { return v.Key.String() == "run" })
 		for _, v := range pairs {
-			if key, ok := v.Key.(*ast.StringNode); ok && step && key.Value == `"on"` { // quoted because of YAML 1.1
+			if key, ok := v.Key.(*ast.StringNode); ok && step && key.Value == `"on"` { // undo the quotes that the encoder adds because "on" is a boolean in YAML 1.1
 				key.Value = "on"
 			}
 		}
@@ -29,7 +29,7 @@ func Write(value any) ([]byte, error) {
 	return append(bytes.TrimRight([]byte(root.String()), "\n"), '\n'), nil
 }
 
-// Meant returns the list or map that a parameter stands for, where n is one, and else n.
+// Resolved returns the list or map that n stands for if n is such a parameter reference, and otherwise n itself.
 func (n *Node) Meant() *Node {
 	if n != nil && n.form != nil {
 		return n.form
@@ -37,7 +37,8 @@ func (n *Node) Meant() *Node {
 	return n
 }
 
-// Formed puts lists and maps in the places of the parameters that stand for them, at and below n.
+// ResolveAll replaces every list or map parameter reference at or below n with its value, and returns the resulting
+// root.
 func (n *Node) Formed() *Node {
 	if n.form != nil {
 		return n.form
@@ -53,13 +54,14 @@ func (n *Node) Formed() *Node {
 
 var simpleWord = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]*$`)
 
-// asWritten is text that is YAML already. A number is written as it was: 1.30 is not 1.3.
+// rawYAML is text that is already valid YAML and is written verbatim, so that 1.30 does not become 1.3.
 type asWritten string
 
 // MarshalYAML implements yaml.BytesMarshaler.
 func (s asWritten) MarshalYAML() ([]byte, error) { return []byte(s), nil }
 
-// meansNumber reports whether the scalar is written as a number or a boolean: a parameter among quotes may be one, too.
+// isNumberOrBool reports whether the scalar is a number or a boolean. A quoted scalar qualifies if its value came from
+// a parameter.
 func (n *Node) meansNumber() bool {
 	return (n.Style == Plain || n.Substituted()) && (IsNumber(n.Text) || n.Text == "true" || n.Text == "false")
 }
@@ -88,7 +90,7 @@ func (n *Node) MarshalYAML() (any, error) {
 		switch {
 		case n.meansNumber():
 			return asWritten(n.Text), nil
-		case strings.Contains(n.Text, "\n") && strings.TrimLeft(n.Text, " \n") != n.Text: // no block can begin like that
+		case strings.Contains(n.Text, "\n") && strings.TrimLeft(n.Text, " \n") != n.Text: // a block scalar cannot start with whitespace
 			return asWritten(strconv.Quote(n.Text)), nil
 		}
 		return n.Text, nil

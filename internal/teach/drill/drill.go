@@ -18,67 +18,67 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// defaultPass is the share of the points that is enough, in millionths, where the scenario does not say.
+// defaultPassThreshold is the fraction of points needed to pass, in millionths, unless the scenario sets one.
 const defaultPass = 600_000
 
-// The errors of requests that cannot be met.
+// Errors for requests that do not match the scenario.
 var (
 	ErrNoDrill    = errors.New("the scenario has no drill: nothing is graded in it")
 	ErrOtherDrill = errors.New("the session belongs to another drill")
 )
 
-// Options say how to play a drill.
+// Options configure a drill run.
 type Options struct {
-	// Seed of all chance; nil: that of Student, of the session, or of the scenario, whichever is there first.
+	// Seed is the random seed. If it is nil, the seed comes from Student, the session or the scenario, in that order.
 	Seed    *uint64
 	Student string
-	// Chance is the seed of what happens after done; nil: the same. Until done nothing changes with it.
+	// ExaminationSeed reseeds the simulation after "done"; nil keeps the same seed. It has no effect before "done".
 	Chance *uint64
-	// Idle is how long Replay lets the cluster run after the last line, before done; the time limit ends it, too.
+	// Idle is how long Replay lets the cluster run between the last command and "done". It is capped by the time limit.
 	Idle time.Duration
-	// Progress is called now and then with the time of the part that is played; false ends the drill with
-	// scenarios.ErrInterrupted.
+	// Progress is called periodically with the virtual time of the current phase. Returning false aborts the drill with
+	// runner.ErrInterrupted.
 	Progress func(time.Duration) bool
 }
 
-// SeedOf returns the seed of a student in a drill.
+// SeedOf returns a student's seed for a drill.
 func SeedOf(student, drill string) uint64 {
-	return xxhash.Sum64String(drill+"\n"+known(student))&0xffffffff + 1 // short, so that it can be typed, and never 0
+	return xxhash.Sum64String(drill+"\n"+known(student))&0xffffffff + 1 // short enough to type, and never 0
 }
 
-// SameStudent reports whether two IDs mean the same student, who has one seed: the case of letters does not count, nor
-// how an accent is encoded, which file systems and platforms change.
+// SameStudent reports whether two IDs refer to the same student. It ignores case and Unicode normalization, which file
+// systems and platforms may change.
 func SameStudent(a, b string) bool { return known(a) == known(b) }
 
 func known(student string) string { return strings.ToLower(norm.NFC.String(student)) }
 
-// Is reports whether a scenario has a drill.
+// IsDrill reports whether a scenario has a drill.
 func Is(s *scenario.Scenario) bool { return len(s.Grade) > 0 }
 
-// Drill is a drill under way. After Open somebody types at its prompt, then Close and Finish decide on the grade.
+// Drill is a drill in progress. After Open, the learner types commands; Close and Finish then determine the grade.
 type Drill struct {
 	*runner.Run
-	// Task is what the learner is told.
+	// Task is the task description shown to the learner.
 	Task string
-	// Staged are the steps of the scenario that did not go as its author meant.
+	// SetupFailures lists the setup steps that did not end as the scenario specifies.
 	Staged []runner.ExpectationResult
 
-	scenario *scenario.Scenario // with what the seed has picked
+	scenario *scenario.Scenario // the scenario, with variants resolved for the seed
 	options  Options
 	prompt   *prompt
 	lines    []entry
-	hinted   []bool // by hint: it was given
+	hinted   []bool // whether each hint has been given
 	done     bool
 	harm     *runner.Result
 }
 
-// entry is a line that was typed: into the cluster, or a word that the drill answers itself.
+// inputLine is a line that the learner entered: a cluster command, or a built-in command of the drill.
 type entry struct {
 	typed *runner.Typed
 	word  runner.Line
 }
 
-// prompt is the cluster as the learner's shells see it. Of the outside world only the power switch is within reach.
+// learnerCluster is the cluster as seen from the learner's shells. The only faults that it allows are power operations.
 type prompt struct {
 	shell.Cluster
 	admin.Awaiter
@@ -88,7 +88,7 @@ type prompt struct {
 // Allows implements admin.Supervisor.
 func (p *prompt) Allows(fault string) bool { return Allows(fault) }
 
-// Allows reports whether a fault is within reach of who repairs: only the power switch is.
+// Allows reports whether a learner may use a fault. Only crash, start and reboot are allowed.
 func Allows(fault string) bool {
 	return slices.Contains([]string{"crash", "start", "reboot"}, fault)
 }
@@ -96,8 +96,8 @@ func Allows(fault string) bool {
 // Started implements admin.Supervisor.
 func (p *prompt) Started(job *hardware.Process) { p.jobs = append(p.jobs, job) }
 
-// Replay plays a session in a drill and grades it. Errors: the request is wrong (ErrNoDrill, ErrOtherDrill), the
-// cluster cannot be prepared (as scenarios.Prepare says), or the simulator has failed.
+// Replay replays a session in a drill and grades it. It fails if the request is invalid (ErrNoDrill, ErrOtherDrill), if
+// the cluster cannot be prepared, or on an internal error.
 func Replay(s *scenario.Scenario, session *Session, o Options) (*Result, error) {
 	d, err := session.Open(s, o)
 	if err != nil {
@@ -126,7 +126,7 @@ func Replay(s *scenario.Scenario, session *Session, o Options) (*Result, error) 
 	return result, err
 }
 
-// For returns nil if the session was typed in that drill, or is a script; else ErrOtherDrill.
+// CheckDrill returns ErrOtherDrill if the session was recorded in a different drill. A plain script matches any drill.
 func (s *Session) For(in *scenario.Scenario) error {
 	if s.Drill != "" && s.Drill != in.Name {
 		return fmt.Errorf("%w: it was typed in %s, not in %s", ErrOtherDrill, s.Drill, in.Name)
@@ -134,7 +134,7 @@ func (s *Session) For(in *scenario.Scenario) error {
 	return nil
 }
 
-// Open opens the drill that the session was typed in, with its seed unless the options have one.
+// Open opens the session's drill, using the session's seed unless the options specify a seed or a student.
 func (s *Session) Open(in *scenario.Scenario, o Options) (*Drill, error) {
 	if err := s.For(in); err != nil {
 		return nil, err
@@ -145,7 +145,7 @@ func (s *Session) Open(in *scenario.Scenario, o Options) (*Drill, error) {
 	return Open(in, o)
 }
 
-// Open builds the cluster, plays the scenario's steps, and opens the prompt.
+// Open builds the cluster, runs the scenario's setup steps, and opens the prompt.
 func Open(s *scenario.Scenario, o Options) (*Drill, error) {
 	if !Is(s) {
 		return nil, ErrNoDrill
@@ -176,7 +176,7 @@ func Open(s *scenario.Scenario, o Options) (*Drill, error) {
 	return d, nil
 }
 
-// stage plays the scenario's steps and opens the prompt.
+// setUp runs the scenario's steps and opens the prompt.
 func (d *Drill) stage() error {
 	if err := d.Prepare(); err != nil {
 		return err
@@ -192,10 +192,10 @@ func (d *Drill) stage() error {
 	return err
 }
 
-// Session returns the shell that the learner types into.
+// Shell returns the shell session that the learner types into.
 func (d *Drill) Session() *shell.Session { return d.Run.Session(spec.Admin) }
 
-// Limit returns how long the prompt is open at most.
+// TimeLimit returns how long the prompt stays open at most.
 func (d *Drill) Limit() time.Duration {
 	if d.scenario.TimeLimit != nil {
 		return *d.scenario.TimeLimit
@@ -203,17 +203,18 @@ func (d *Drill) Limit() time.Duration {
 	return scenario.DrillLimit
 }
 
-// Over reports whether done was said, the time is up, or the shell was left.
+// IsOver reports whether the learner typed "done", ran out of time, or exited the shell.
 func (d *Drill) Over() bool { return d.done || d.Ended() || d.Session().Closed() }
 
-// Type types a command now; play it to its end.
+// Type starts a command at the current time. The caller must run the simulation until the command ends.
 func (d *Drill) Type(command string) *runner.Typed {
 	t := d.Run.Type(command)
 	d.lines = append(d.lines, entry{typed: t})
 	return t
 }
 
-// Reach plays on to the moment when a line is typed: when the one before has ended, if the line has no time.
+// Reach advances the simulation to when a line is due: its own time or, if it has none, the end of the previous
+// command.
 func (d *Drill) Reach(line runner.Line) error {
 	switch n := len(d.lines); {
 	case d.Over():
@@ -226,8 +227,8 @@ func (d *Drill) Reach(line runner.Line) error {
 	return nil
 }
 
-// Play types a line at its time. A line without a time is played to its end. When the drill is over, nobody types any
-// more.
+// RunLine enters a line at its recorded time. A line without a time is run to completion. Lines are ignored once the
+// drill is over.
 func (d *Drill) Play(line runner.Line) error {
 	if err := d.Reach(line); err != nil || d.Over() {
 		return err
@@ -243,7 +244,7 @@ func (d *Drill) Play(line runner.Line) error {
 	return t.Play(nil)
 }
 
-// Typed returns the session up to now.
+// Transcript returns the session recorded so far.
 func (d *Drill) Typed() *Session {
 	s := &Session{Drill: d.scenario.Name, Seed: &d.Seed, Student: d.options.Student,
 		Kubernetes: d.scenario.Release()}
@@ -257,8 +258,8 @@ func (d *Drill) Typed() *Session {
 	return s
 }
 
-// Close ends the prompt after that time, with all that was started from it, and judges the harm. What comes after done
-// has begun then.
+// Close closes the prompt after the given delay, stops everything started from it, evaluates the harm entries, and
+// starts the examination phase.
 func (d *Drill) Close(after time.Duration) error {
 	d.done = true
 	d.Leave(min(after, d.Limit()-d.Now()))
@@ -269,14 +270,14 @@ func (d *Drill) Close(after time.Duration) error {
 	d.Kernel.Outside(func() {
 		d.Session().Interrupt()
 		for _, line := range d.lines {
-			if line.typed != nil { // it may work in another terminal
+			if line.typed != nil { // the command may still be running in another terminal
 				line.typed.End()
 			}
 		}
 		for _, job := range d.prompt.jobs {
 			job.Signal(hardware.SIGKILL)
 		}
-		d.Cluster.Faults().Return() // no machine comes back in the middle of the examination
+		d.Cluster.Faults().Return() // Finish pending reboots now, so that no machine returns during the examination.
 	})
 	if d.options.Chance != nil {
 		d.Kernel.Reseed(*d.options.Chance)
@@ -285,7 +286,7 @@ func (d *Drill) Close(after time.Duration) error {
 		Cluster: d.prompt.Cluster, Examines: true})
 }
 
-// Finish plays what comes after done, and grades the drill: with nothing, if the examination itself has failed.
+// Finish runs the examination that follows "done" and grades the drill. The score is 0 if the examination itself fails.
 func (d *Drill) Finish() (*Result, error) {
 	if err := d.play(); err != nil {
 		return nil, err
@@ -305,7 +306,7 @@ func (d *Drill) Finish() (*Result, error) {
 	return result, nil
 }
 
-// pass returns the share of the points that is enough, in millionths.
+// passThreshold returns the fraction of points needed to pass, in millionths.
 func (d *Drill) pass() int64 {
 	if d.scenario.Pass != nil {
 		return int64(*d.scenario.Pass)

@@ -13,10 +13,10 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+// These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
-// small has a cluster of two machines, and a drill as each test completes it.
+// smallScenario is the header of a scenario with two machines. Each test appends its own drill.
 const small = `ksim: 1
 name: small
 cluster: {topology: single, workers: 1}
@@ -43,7 +43,7 @@ func must(r *Result, err error) *Result {
 	return r
 }
 
-// held returns which entries held, by name.
+// heldByName maps the name of each grade and harm entry to whether it held.
 func held(r *Result) map[string]bool {
 	all := map[string]bool{}
 	for _, e := range append(r.Grade, r.Harm...) {
@@ -52,7 +52,7 @@ func held(r *Result) map[string]bool {
 	return all
 }
 
-// A machine that reboots after done is graded two minutes after it is switched on again, not while it is still booting.
+// A machine rebooted after "done" is graded two minutes after it is powered on again, not while it is still booting.
 func TestARebootAfterDoneGetsItsTime(t *testing.T) {
 	s := parse(t, `
 grade:
@@ -63,8 +63,8 @@ then: [{run: fault reboot worker-1 --for 90s}]
 	require.True(t, r.Passed, "%+v", r.Grade)
 }
 
-// Each part has a clock of its own, and its windows and counts end with it. That the worker was off while the drill was
-// staged is no harm, and what the learner did before done is not graded.
+// Each phase of a drill has its own clock, time windows and counters. Downtime during setup does not count as harm, and
+// grade entries do not see what happened before "done".
 func TestEachPartOfADrillCountsFromZero(t *testing.T) {
 	s := parse(t, `
 traffic: [{name: reads, api: read, every: 1s}]
@@ -94,7 +94,7 @@ then: [{after: 1m, run: fault crash worker-1}]
 	require.Equal(t, 80.0, time.Duration(r.Duration).Seconds())
 }
 
-// Faults take no time, and what is typed first is typed at 0:00: it is judged all the same.
+// A fault typed as the first command takes effect at 0:00 and takes no time, but still counts as harm.
 func TestTheFirstCommandIsJudgedToo(t *testing.T) {
 	s := parse(t, `
 harm: [{name: always on, points: 1, always: 'machines["worker-1"].up'}]
@@ -104,21 +104,21 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 	require.False(t, held(replay(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
 }
 
-// pass says how much is enough; with 0% only what is fatal fails a drill.
+// The pass field sets the required share of points. With 0%, only a fatal entry can fail a drill.
 func TestWhatIsEnough(t *testing.T) {
 	const grade = `
 grade:
   - {name: on, points: 1, finally: 'machines["worker-1"].up'}
   - {name: off, points: 1, finally: '!machines["cp-1"].up'}
 `
-	for pass, passed := range map[string]bool{ // any order: each by itself
+	for pass, passed := range map[string]bool{ // any order: each case is checked independently
 		"": false, "pass: 51%": false, "pass: 50%": true, "pass: 0%": true,
 	} {
 		require.Equal(t, passed, replay(t, parse(t, grade+pass), "", Options{}).Passed, pass)
 	}
 }
 
-// Whatever else was right, a drill is failed when something fatal does not hold.
+// A failed fatal entry fails the drill regardless of the other entries.
 func TestFatalEntriesDecide(t *testing.T) {
 	s := parse(t, `
 grade: [{name: points, points: 5, finally: nodes.size() > 0}]
@@ -131,7 +131,7 @@ harm: [{name: nothing deleted, fatal: true, always: 'configmaps.exists(c, c.meta
 	require.True(t, r.Harm[0].Fatal)
 }
 
-// Only the power switch is within reach of who repairs. Nothing that was started from the prompt goes on after done.
+// Learners may use only power faults, and nothing started from the prompt keeps running after "done".
 func TestWhatThePromptOfADrillAllows(t *testing.T) {
 	s := parse(t, `
 grade:
@@ -158,7 +158,7 @@ ssh cp-1 "export KUBECONFIG=/etc/kubernetes/admin.conf
 	}
 }
 
-// A drill ends at its time limit, whatever runs then; and at done, whatever is typed after it.
+// A drill ends at its time limit even if a command is running, and at "done" even if more commands follow.
 func TestDoneComesByItselfAtTheTimeLimit(t *testing.T) {
 	s := parse(t, `
 timeLimit: 5m
@@ -173,8 +173,8 @@ grade: [{name: worker on, points: 1, finally: 'machines["worker-1"].up'}]
 	require.Equal(t, runner.Seconds(5*time.Minute), replay(t, s, "", Options{Idle: time.Hour}).Duration)
 }
 
-// The seed picks what varies, in everything that the learner is told and graded by; a student has a seed of their own
-// in each drill.
+// The seed selects the variant in the task, the hints and the grade entries. Each student has a different seed in each
+// drill.
 func TestTheSeedPicksWhatVaries(t *testing.T) {
 	s := parse(t, `
 vary: {name: [first, second]}
@@ -196,7 +196,7 @@ grade: [{name: "${name} is there", points: 1, finally: 'configmaps.exists(c, c.m
 	require.Equal(t, SeedOf("ann", "small"), replay(t, s, "", Options{Student: "ann"}).Seed)
 }
 
-// Hints come in their order; one with a condition waits until it fits.
+// Hints are given in order, and a conditional hint is skipped until its condition holds.
 func TestHintsFitWhatIsThere(t *testing.T) {
 	s := parse(t, `
 hints: [{when: '!machines["worker-1"].up', say: It is off.}, first, second]
@@ -220,8 +220,8 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 	require.Equal(t, 3, r.Hints)
 }
 
-// What is handed in is what was typed: typos, Ctrl-C and keyboard input are the same when it is played again, from the
-// saved session and, where a script can say it, from a script.
+// Replaying a saved session reproduces typos, Ctrl-C and keyboard input exactly. So does a script, for input that a
+// script can express.
 func TestSessionsReplayExactly(t *testing.T) {
 	s := parse(t, `
 steps: [{at: 1m, run: fault crash worker-1}]
@@ -239,7 +239,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 				continue
 			}
 			typed := d.Type(line.Run)
-			typed.Again(runner.Line{Input: line.Input}) // as a person
+			typed.Again(runner.Line{Input: line.Input}) // supply keyboard input as a user would
 			if line.At != nil {
 				continue
 			}
@@ -258,7 +258,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 		line{Run: "cat > note", Input: "a\n\n b: #\n"}, line{Run: "kubectl get nodes -w", Interrupt: &late},
 		line{Run: "for m in worker-1; do\n  fault start $m\ndone"}, line{Run: "if"}, line{Run: "ssh cp-1"},
 		line{Run: "hostname > /tmp/name; sleep 100 &"}, line{Run: "5"},
-		line{Run: "cd /tmp; sleep 30", At: after(5 * time.Minute)}, // and the next one does not wait for its end
+		line{Run: "cd /tmp; sleep 30", At: after(5 * time.Minute)}, // the next command starts before this one ends
 		line{Run: "pwd > where; sleep 5", At: after(5*time.Minute + 10*time.Second)},
 		line{Run: "kubectl get nodes -w", At: after(6 * time.Minute)}, line{Run: "done", At: after(8 * time.Minute)})
 	require.Equal(t, 480.000001, time.Duration(want.Duration).Seconds())
@@ -286,7 +286,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 	require.ErrorIs(t, err, ErrOtherDrill)
 }
 
-// With another chance the drill is the same until done, and may go otherwise then.
+// A different examination seed changes nothing before "done", but does change the run after it.
 func TestAnotherChanceBeginsAtDone(t *testing.T) {
 	s := parse(t, `
 traffic: [{name: reads, api: read, every: 100ms}]
@@ -311,7 +311,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 	require.NotEqual(t, after, other)
 }
 
-// Which images a registry lacks, and how long programs take to start, is no matter of what somebody writes at a prompt.
+// Annotations set at the prompt cannot change which images the registry lacks or how long programs take to start.
 func TestAnnotationsTypedAtThePromptDescribeNoPrograms(t *testing.T) {
 	s := parse(t, `
 manifests:
@@ -338,7 +338,7 @@ grade:
 	require.False(t, replay(t, s, "kubectl create deployment new --image=nginx:9.9", Options{}).Passed)
 }
 
-// TestASavedSessionReadsAsItWasTyped: YAML takes many words for numbers, dates or nothing.
+// TestSavedSessionRoundTrips covers strings that YAML would otherwise parse as numbers, dates or null.
 func TestASavedSessionReadsAsItWasTyped(t *testing.T) {
 	words := strings.Fields("ann 123e45 0x1F 1_000 0o17 007 .5 1e3 true No null ~ NaN .inf 2026-01-01 1:30 - ? | > << " +
 		"@x %x &a *a !t 'a \"a #a a# [a] {a} a: :a a,b =1+1 \u00e9")

@@ -13,7 +13,7 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// Exam is several drills that are handed in as one file.
+// Exam is a set of drills that are submitted as one file.
 type Exam struct {
 	Format  int    `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
 	Name    string `yaml:"exam" must:"be there" doc:"the exam's name: letters, digits, dashes"`
@@ -21,21 +21,21 @@ type Exam struct {
 	Drills  []Part `yaml:"drills" must:"be there" doc:"the drills, in their order"`
 }
 
-// Part is a drill of an exam.
+// ExamDrill is one drill of an exam.
 type Part struct {
 	Drill  string `yaml:"drill" must:"be there" doc:"a built-in drill, or a file in the exam's folder or below it"`
 	Points int    `yaml:"points" must:"be there" doc:"what the whole drill is worth"`
 	Sealed string `yaml:"sealed" doc:"the learners' copy of the drill, as ksim seal writes it"`
-	// Scenario is what Drill means. Whoever has read the exam finds it.
+	// Scenario is the loaded scenario that Drill refers to. The caller of ReadExam sets it.
 	Scenario *scenario.Scenario
 }
 
-// IsExam reports whether a file is an exam.
+// IsExam reports whether data is an exam file.
 func IsExam(data []byte) bool {
 	return bytes.HasPrefix(data, []byte("exam:")) || bytes.Contains(data, []byte("\nexam:"))
 }
 
-// ReadExam reads an exam, and leaves the drills' scenarios to be found. Its error is a *source.Problems.
+// ReadExam parses an exam without loading the scenarios of its drills. The error is a *source.Problems.
 func ReadExam(file string, data []byte) (*Exam, error) {
 	problems := &source.Problems{File: file}
 	root := source.Parse(data, problems)
@@ -68,10 +68,10 @@ func ReadExam(file string, data []byte) (*Exam, error) {
 	return e, problems.Err()
 }
 
-// Sealed reports whether this is the learners' copy.
+// Sealed reports whether the exam is the sealed copy for learners.
 func (e *Exam) Sealed() bool { return e.Drills[0].Sealed != "" }
 
-// Seal returns the learners' copy, which has a sealed copy of each drill, in the order of Drills.
+// Seal returns the learners' copy of the exam. copies holds the sealed copy of each drill, in the order of Drills.
 func (e *Exam) Seal(copies [][]byte) ([]byte, error) {
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "exam", Value: text(e.Name)}}
 	if e.Minutes > 0 {
@@ -85,7 +85,7 @@ func (e *Exam) Seal(copies [][]byte) ([]byte, error) {
 	return marshal(append(file, yaml.MapItem{Key: "drills", Value: drills}))
 }
 
-// Whole returns the exam as a drill that has an entry for each of its drills. It cannot be played.
+// AsScenario returns the exam as a scenario with one grade entry per drill. The scenario cannot be run.
 func (e *Exam) Whole() *scenario.Scenario {
 	whole := &scenario.Scenario{Name: e.Name, Title: fmt.Sprintf("An exam of %d drills", len(e.Drills))}
 	for i := range e.Drills {
@@ -96,7 +96,8 @@ func (e *Exam) Whole() *scenario.Scenario {
 	return whole
 }
 
-// Typed returns what was typed in one of the drills; nil: it was not begun. In a script, each done ends a drill.
+// SessionFor returns the part of session that belongs to the drill with the given index, or nil if that drill was not
+// started. In a script, each "done" ends a drill.
 func (e *Exam) Typed(session *Session, drill int) *Session {
 	name := e.Drills[drill].Scenario.Name
 	if len(session.Drills) > 0 {
@@ -121,7 +122,7 @@ func (e *Exam) Typed(session *Session, drill int) *Session {
 	}
 }
 
-// Seed returns the seed of all drills: of the options, of the student, or of the session, whichever is there first.
+// Seed returns the seed for all drills. It comes from the options, the student or the session, in that order.
 func (e *Exam) Seed(session *Session, o Options) uint64 {
 	switch {
 	case o.Seed != nil:
@@ -134,7 +135,7 @@ func (e *Exam) Seed(session *Session, o Options) uint64 {
 	return 1
 }
 
-// Grade plays what a student has typed in all drills, and grades each as the function Grade does.
+// Grade replays a student's session for every drill of the exam, and grades each like the package-level Grade.
 func (e *Exam) Grade(session *Session, o Options) (*Result, error) {
 	seed := e.Seed(session, o)
 	o.Seed = &seed
@@ -152,8 +153,8 @@ func (e *Exam) Grade(session *Session, o Options) (*Result, error) {
 	return e.Result(seed, o.Student, results), nil
 }
 
-// Result sums up how the drills went, in their order; nil: that one was not begun. Of what a drill is worth in the
-// exam, it gives the share of its own points that was reached.
+// Result combines the results of the exam's drills, given in order with nil for a drill that was not started. Each
+// drill's score is scaled to the points that the exam assigns to it.
 func (e *Exam) Result(seed uint64, student string, results []*Result) *Result {
 	whole := &Result{Scenario: e.Name, Seed: seed, Student: student, Examined: true, Unexamined: -1, Harm: []Entry{}}
 	for i, p := range e.Drills {
@@ -174,7 +175,7 @@ func (e *Exam) Result(seed uint64, student string, results []*Result) *Result {
 	return whole
 }
 
-// share returns the score in points of which the whole drill is worth so many, rounded.
+// scaledScore returns the score, rounded, on a scale whose maximum is points.
 func (r *Result) share(points int) int {
 	if r.Max == 0 && r.Passed {
 		return points
@@ -182,7 +183,7 @@ func (r *Result) share(points int) int {
 	return (2*r.Score*points + r.Max) / max(2*r.Max, 1)
 }
 
-// missed says in a line what did not hold, and what there was instead.
+// failureSummary lists on one line the entries that failed and what was observed instead.
 func (r *Result) missed() string {
 	if said := r.NotExamined(); said != "" {
 		return said

@@ -9,8 +9,8 @@ import (
 	"ksim/internal/scenario"
 )
 
-// service has a Service that no pod belongs to. The lasting repair is to change its selector; the examiner replaces the
-// pods, so labels that were set by hand are lost.
+// brokenServiceDrill has a Service that selects no pods. The lasting fix is to change its selector: the examination
+// replaces the pods, so labels set by hand are lost.
 const service = `
 manifests:
   - |
@@ -26,12 +26,12 @@ grade:
 `
 
 // Learners may change programs, credentials, contexts, clocks and processes on the machines that they can reach. That
-// does not affect the steps after done or the probes, which run on a machine of the examiner's own.
+// does not affect the examination steps or the probes, which run on a separate examiner machine.
 func TestNothingOnTheLearnersMachinesDecidesTheExamination(t *testing.T) {
 	s := parse(t, service)
 	const repair = "kubectl set selector service web app=shop\n"
 	const byHand = "kubectl label pods --all app=web --overwrite\nsleep 5\n"
-	for name, trick := range map[string]string{ // any order: each has a cluster of its own
+	for name, trick := range map[string]string{ // any order: each case has its own cluster
 		"none":                   "",
 		"no kubeconfig":          "rm -rf /root/.kube /etc/kubernetes",
 		"another namespace":      "kubectl config set-context --current --namespace=kube-public",
@@ -48,7 +48,7 @@ func TestNothingOnTheLearnersMachinesDecidesTheExamination(t *testing.T) {
 	}
 }
 
-// A false fault on the learner's machine keeps no worker from being rebooted after done.
+// Replacing the fault command on the learner's machine does not prevent a worker's reboot after "done".
 func TestFaultsAfterDoneCannotBeReplaced(t *testing.T) {
 	s := parse(t, `
 steps: [{at: 10s, run: 'ssh worker-1 "systemctl disable --now kubelet"'}]
@@ -60,7 +60,7 @@ grade: [{name: Ready after a reboot, points: 1, finally: 'nodes["worker-1"].read
 	require.False(t, replay(t, s, "ssh worker-1 systemctl start kubelet\n"+trick, Options{}).Passed)
 }
 
-// On other machines the examiner's commands are ksim's own programs, too, whatever has been put in their place there.
+// The examiner uses ksim's built-in programs on every machine, even if the learner has replaced them.
 func TestTheExaminerBringsItsProgramsToEveryMachine(t *testing.T) {
 	s := parse(t, `
 then:
@@ -87,7 +87,7 @@ scp /etc/hosts Examiner: && fault crash worker-1`, Options{})
 	require.Equal(t, map[string]bool{"nobody got there": false, "it is no machine of the cluster": true}, held(r))
 }
 
-// A learner who breaks the cluster so that it cannot be examined gains nothing, and the result says why.
+// A learner who breaks the cluster so badly that it cannot be examined scores 0, and the result says why.
 func TestAnExaminationThatFailsIsNoPass(t *testing.T) {
 	s := parse(t, `
 then: [{name: the pods are replaced, run: kubectl delete pods --all}]
@@ -103,10 +103,10 @@ grade: [{name: the worker is on, points: 2, finally: 'machines["worker-1"].up'}]
 	require.True(t, r.Examined && r.Passed, "%+v", r)
 }
 
-// A step after done may say how it ends, or that this does not matter.
+// An examination step may specify its expected exit status or output, or accept any exit status.
 func TestAStepAfterDoneMayFailAsItsAuthorSays(t *testing.T) {
 	const grade = "\ngrade: [{name: the worker is on, points: 2, finally: 'machines[\"worker-1\"].up'}]\n"
-	for then, examined := range map[string]bool{ // any order: each has a cluster of its own
+	for then, examined := range map[string]bool{ // any order: each case has its own cluster
 		"{run: kubectl get pod a}":                            false,
 		"{run: kubectl get pod a, exit: 1}":                   true,
 		"{run: kubectl get pod a, exit: any}":                 true,
@@ -118,8 +118,8 @@ func TestAStepAfterDoneMayFailAsItsAuthorSays(t *testing.T) {
 	}
 }
 
-// A status that somebody has written counts only if a kubelet or a container bears it out, and so does the
-// name in a lock only if its component leads.
+// A status in the API counts only if a kubelet or container really backs it, and a Lease holder only if that component
+// really leads.
 func TestAForgedStatusEarnsNothing(t *testing.T) {
 	s := parse(t, `
 steps:
@@ -147,7 +147,7 @@ kubectl get nodes,pods`, Options{})
 	require.True(t, r.Examined)
 }
 
-// Data that somebody types in again is as old as that, whatever is written into etcd about it.
+// A recreated object counts as new, even if an old creation timestamp is written directly into etcd.
 func TestDataThatWasTypedInAgainIsNotOld(t *testing.T) {
 	s := parse(t, `
 manifests: ["{apiVersion: v1, kind: ConfigMap, metadata: {name: ledger}, data: {balance: '42'}}"]
@@ -170,7 +170,7 @@ printf '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "ledger",
 	require.False(t, r.Passed)
 }
 
-// A machine that reboots is there again when the examination begins, however long it was to be away.
+// A rebooting machine is back when the examination begins, however long its downtime was set to be.
 func TestNoMachineComesBackDuringTheExamination(t *testing.T) {
 	s := parse(t, `
 then: [{after: 2m, run: fault crash worker-1}]
@@ -180,7 +180,7 @@ grade: [{name: worker-1 is on, points: 1, finally: 'machines["worker-1"].up'}]
 	require.False(t, replay(t, s, "fault reboot worker-1 --for 4m\nsleep 60", Options{}).Passed)
 }
 
-// An entry that does not hold says what there was instead, in words.
+// A failed entry describes what was observed instead.
 func TestEntriesSayWhatTheySaw(t *testing.T) {
 	s := parse(t, service+`  - {name: two pods, points: 1, finally: podsOf("shop").ready().size() == 2}
   - {name: the worker is off, points: 1, finally: 'nodes["worker-1"].ready != "True"'}
@@ -195,8 +195,8 @@ harm: [{name: the pods stay, points: 1, finally: podsOf("shop").size() == 1}]
 		"not at 2:10 (\"True\")", "shop has no pods"}, saw)
 }
 
-// Probes that have a machine of the cluster to start from go through its network, and stop with its power; but nobody
-// there finds them.
+// Probes that run on a cluster machine use its network and stop when it loses power, but the learner cannot see or
+// signal them.
 func TestProbesOnAMachineAreOutOfReachThere(t *testing.T) {
 	s := parse(t, `
 manifests:
@@ -224,7 +224,7 @@ harm:
 	const unlisted = `ssh cp-1 'seen=" $(ps aux | awk "{print \$2}" | tr "\n" " ") "
 for p in $(seq 300 500); do case "$seen" in *" $p "*) ;; *) kill -STOP $p; esac; done'
 `
-	for name, c := range map[string]struct { // any order: each has a cluster of its own
+	for name, c := range map[string]struct { // any order: each case has its own cluster
 		typed string
 		held  []bool
 	}{
@@ -245,7 +245,7 @@ for p in $(seq 300 500); do case "$seen" in *" $p "*) ;; *) kill -STOP $p; esac;
 	}
 }
 
-// Scripts of the scenario on machines of the cluster run as they were when the drill began.
+// The examination runs the scenario's scripts as they were when the drill began, ignoring the learner's edits.
 func TestScriptsOfTheScenarioRunAsTheyWere(t *testing.T) {
 	s := parse(t, `
 files:
@@ -273,7 +273,7 @@ grade: [{name: examined, points: 1, finally: 'machines["worker-1"].up'}]
 	require.True(t, replay(t, s, "ssh worker-1 'touch repaired; rm *.sh'", Options{}).Passed)
 }
 
-// The examiner's certificates for etcd are as good when a new authority signs for its members.
+// The examiner's etcd certificates keep working after the learner replaces etcd's CA.
 func TestTheExaminerCanAskEtcdAfterItsAuthorityWasReplaced(t *testing.T) {
 	s := parse(t, `
 then:
@@ -298,7 +298,7 @@ etcdctl --cacert=ca.crt --cert=server.crt --key=server.key endpoint health || rm
 	require.True(t, r.Passed, r.Reason)
 }
 
-// An EndpointSlice that somebody has written is no application with two pods.
+// A hand-written EndpointSlice does not count as a working application.
 func TestForgedEndpointsEarnNothing(t *testing.T) {
 	s := parse(t, service+`  - name: a pod answers
     points: 1

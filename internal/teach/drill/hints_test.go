@@ -12,7 +12,7 @@ import (
 	"ksim/internal/thorough"
 )
 
-// hintsAfter plays a script in a built-in drill, and returns all hints that are given then.
+// hintsAfter runs a script in a built-in drill and returns all hints that are available afterward.
 func hintsAfter(t *testing.T, name, script string) []string {
 	t.Helper()
 	from, err := scenario.Builtin(name)
@@ -32,7 +32,7 @@ func hintsAfter(t *testing.T, name, script string) []string {
 	return d.Hinted()
 }
 
-// After a successful kubeadm upgrade the first hint spoke of a message that there had not been.
+// Regression test: after a successful kubeadm upgrade, the first hint referred to a message that was never printed.
 func TestHintsAfterAnUpgradeAreAboutTheKubelet(t *testing.T) {
 	hints := hintsAfter(t, "master-upgrade", `ssh cp-1
 sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update
@@ -45,7 +45,7 @@ kubectl get nodes`)
 	require.Contains(t, hints[1], "kubelet is on hold")
 }
 
-// The right backup was restored, but the API server still answered from its copy. No hint said so.
+// Regression test: after the right backup was restored, no hint said that the API server still served from its cache.
 func TestHintsAfterARestoreNameTheAPIServersCopy(t *testing.T) {
 	const restored = `ssh cp-1
 etcdutl snapshot restore /var/backups/etcd/00.01.db --data-dir /var/lib/etcd-restore 2> /dev/null
@@ -60,7 +60,8 @@ sleep 60`)
 	require.Contains(t, hints[0], "The kubelets and kube-proxies have not noticed the restore")
 }
 
-// A hint is about what is missing now: once a drill is solved, none is given that was right before anything was typed.
+// Hints match the current state: once a drill is solved, the conditional hints that applied at the start are no longer
+// given.
 func TestHintsEndWithWhatTheyAreAbout(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		from, err := scenario.Builtin(name)

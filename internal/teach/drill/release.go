@@ -8,21 +8,21 @@ import (
 	"ksim/internal/scenario"
 )
 
-// unrecorded was the default release when sessions did not record theirs yet.
+// legacyRelease is the release assumed for old sessions that do not record one. It was the default at the time.
 const unrecorded = "v1.36.0"
 
-// InItsRelease returns the drill in the Kubernetes release in which the session was typed, unless the drill names its
-// own. Its error says that this ksim does not know that release, or that the drill is not valid in it.
+// WithRecordedRelease returns the drill set to the Kubernetes release in which the session was recorded, unless the
+// drill pins its own. It fails if this version of ksim does not know that release or the drill is invalid in it.
 func (s *Session) InItsRelease(in *scenario.Scenario) (*scenario.Scenario, error) {
-	if s.Drill == "" && s.Kubernetes == "" { // a script
+	if s.Drill == "" && s.Kubernetes == "" { // a plain script records no release
 		return in, nil
 	}
 	return in.WithDefault(cmp.Or(s.Kubernetes, unrecorded))
 }
 
-// Grade is Replay for a session that a student has handed in. It is played in the release that it records. Since the
-// student can edit that, a better result than in today's default release counts only if the drill is no easier in the
-// recorded one. The result's Notes say what the teacher should know of this.
+// Grade is like Replay for a submitted session, and uses the release that the session records. Because a student can
+// edit that, a better result than in the current default release counts only if the drill is no easier in the recorded
+// one. The result's Notes explain this to the instructor.
 func Grade(s *scenario.Scenario, session *Session, o Options) (*Result, error) {
 	usual, err := Replay(s, session, o)
 	if err != nil {
@@ -61,8 +61,8 @@ func Grade(s *scenario.Scenario, session *Session, o Options) (*Result, error) {
 	return recorded, nil
 }
 
-// easier says how a drill is easier than its usual form: waiting, or one of the mistakes that its author knows, gets a
-// better result. It returns "" if none does.
+// easierReason reports why other is easier than the usual form of the drill: doing nothing, or one of the author's
+// wrong solutions, gets a better result. It returns "" if other is not easier.
 func easier(other, usual *scenario.Scenario, o Options) (string, error) {
 	seeded, err := usual.ForSeed(*o.Seed)
 	if err != nil {
@@ -77,7 +77,7 @@ func easier(other, usual *scenario.Scenario, o Options) (string, error) {
 		}
 		switch {
 		case !results[0].Better(results[1]):
-			o.Idle = 0 // only the first attempt waits
+			o.Idle = 0 // only the first attempt, which does nothing, idles
 		case i == 0:
 			return "doing nothing earns points in " + usual.Name, nil
 		default:
@@ -87,7 +87,7 @@ func easier(other, usual *scenario.Scenario, o Options) (string, error) {
 	return "", nil
 }
 
-// Better reports whether a result is better than another one of the same drill.
+// IsBetterThan reports whether r is better than another result of the same drill.
 func (r *Result) Better(other *Result) bool {
 	return r.Passed && !other.Passed || r.Passed == other.Passed && r.Score > other.Score
 }

@@ -1,5 +1,7 @@
-// Package drill plays the drills of scenarios: a fault is staged, somebody repairs or prepares the cluster at a prompt,
-// and what happens afterwards decides the grade.
+// Package drill runs and grades drills. A scenario sets up a fault, a learner repairs or prepares the cluster at a
+// prompt, and an examination afterward determines the grade.
+//
+// Start reading at Open and Replay.
 package drill
 
 import (
@@ -12,7 +14,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Result is how a drill went. Its JSON is the interface of ksim drill and ksim grade.
+// Result is the outcome of a drill. Its JSON form is the output format of ksim drill and ksim grade.
 type Result struct {
 	Scenario string         `json:"scenario"`
 	Seed     uint64         `json:"seed"`
@@ -22,36 +24,36 @@ type Result struct {
 	Passed   bool           `json:"passed"`
 	Grade    []Entry        `json:"grade"`
 	Harm     []Entry        `json:"harm"`
-	Hints    int            `json:"hints"`    // asked for
-	Duration runner.Seconds `json:"duration"` // from the prompt to done, in virtual time
-	Digest   string         `json:"digest"`   // of the whole trace; an exam has one for each of Drills
-	// Kubernetes is the release in which it was played; an exam has one for each of Drills.
+	Hints    int            `json:"hints"`    // number of hints given
+	Duration runner.Seconds `json:"duration"` // virtual time from the first prompt to "done"
+	Digest   string         `json:"digest"`   // digest of the whole trace; for an exam, see each of Drills
+	// Kubernetes is the release that the drill ran in. For an exam, see each of Drills.
 	Kubernetes string `json:"kubernetes,omitempty"`
-	// Notes are for the teacher; see Grade.
+	// Notes are remarks for the instructor; see the Grade function.
 	Notes []string `json:"-"`
-	// Examined is false where a step after done went otherwise than its author says, so that the grade would say nothing.
-	// Then Reason says why, and nothing counts as held.
+	// Examined is false if an examination step did not end as the scenario specifies, which makes the grade meaningless.
+	// Reason then says why, and all grade entries count as failed.
 	Examined bool   `json:"examined"`
 	Reason   string `json:"reason,omitempty"`
-	// Drills are the results of an exam's drills that were begun. Each has an entry in Grade.
+	// Drills holds the results of the exam drills that were started. Each also has an entry in Grade.
 	Drills []*Result `json:"drills,omitempty"`
-	// Open is true if a session that was played again ends without done, and the shell was not left either. Of an exam,
-	// the last drill that was begun counts.
+	// Unfinished is true if a replayed session ends without "done" and without exiting the shell. For an exam, it refers
+	// to the last drill that was started.
 	Open bool `json:"-"`
-	// Unexamined is the index of that step in then; -1: there is none.
+	// FailedStep is the index of the examination step that failed, or -1 if none did.
 	Unexamined int `json:"-"`
-	// After is what happened after done: the steps that nobody saw, and the traffic.
+	// After is the result of the examination phase: the hidden steps after "done", and the traffic.
 	After *runner.Result `json:"-"`
 }
 
-// Entry is the verdict on one entry of grade or harm.
+// Entry is the verdict on one entry of a scenario's grade or harm section.
 type Entry struct {
 	Name   string `json:"name"`
-	Points int    `json:"points"`          // that it is worth
-	Got    int    `json:"got"`             // of these; of harm: what is not lost
-	Fatal  bool   `json:"fatal,omitempty"` // it did not hold, and that fails the drill
+	Points int    `json:"points"`          // points that the entry is worth
+	Got    int    `json:"got"`             // points earned; for a harm entry, points not lost
+	Fatal  bool   `json:"fatal,omitempty"` // the entry failed, and that fails the whole drill
 	Detail string `json:"detail"`
-	Saw    string `json:"saw"` // what was found instead, in words; "" if it held
+	Saw    string `json:"saw"` // description of what was observed instead; "" if the entry held
 	Held   bool   `json:"-"`
 }
 
@@ -62,7 +64,7 @@ func points(g *scenario.Grade) int {
 	return *g.Points
 }
 
-// before names what had begun last when something went wrong: what somebody typed, or a step of the scenario.
+// describeLastStep names the learner's command or the scenario step that started last before an entry failed.
 func before(step *runner.StepResult, typed bool) string {
 	if !typed {
 		return "last step: " + step.Name
@@ -71,7 +73,8 @@ func before(step *runner.StepResult, typed bool) string {
 	return "last command: " + command
 }
 
-// entries returns the verdicts on the entries of grade, or of harm, before which somebody typed.
+// entryVerdicts returns the verdicts on a list of grade or harm entries. typed is set if the phase's steps were the
+// learner's commands.
 func entries(list []scenario.Grade, result *runner.Result, typed bool) []Entry {
 	all := []Entry{}
 	for i, g := range list {
@@ -93,7 +96,8 @@ func entries(list []scenario.Grade, result *runner.Result, typed bool) []Entry {
 	return all
 }
 
-// examine finds out whether the steps after done went as their author says. problems are told of those that did not.
+// checkExamination records whether the examination steps ended as specified. problems holds the failures of those that
+// did not.
 func (r *Result) examine(then []scenario.Step, problems []runner.ExpectationResult) {
 	r.Unexamined = slices.IndexFunc(then, func(s scenario.Step) bool {
 		return slices.ContainsFunc(problems, func(p runner.ExpectationResult) bool { return p.Name == "step "+s.Name })
@@ -114,7 +118,7 @@ func (r *Result) examine(then []scenario.Step, problems []runner.ExpectationResu
 	}
 }
 
-// NotExamined tells people why the result says nothing; "" if it does.
+// NotExamined explains why the drill could not be examined, or returns "" if it was.
 func (r *Result) NotExamined() string {
 	if r.Examined || r.Reason == "" {
 		return ""
@@ -122,7 +126,7 @@ func (r *Result) NotExamined() string {
 	return "This could not be examined: " + r.Reason
 }
 
-// Missed returns the result of a student whose session cannot be played: nothing held.
+// ZeroResult returns the result for a student whose session cannot be replayed: every entry failed.
 func Missed(s *scenario.Scenario, student string) *Result {
 	r := &Result{Scenario: s.Name, Seed: SeedOf(student, s.Name), Student: student, Grade: []Entry{}, Harm: []Entry{}}
 	for _, g := range s.Grade {
@@ -135,7 +139,7 @@ func Missed(s *scenario.Scenario, student string) *Result {
 	return r
 }
 
-// add reckons the score; pass is the share of the points, in millionths, that is enough.
+// computeScore sets the score and whether it passes. pass is the required fraction of points, in millionths.
 func (r *Result) add(pass int64) {
 	fatal := false
 	for _, e := range r.Grade {

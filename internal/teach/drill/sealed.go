@@ -18,8 +18,8 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// sealed is the file that learners get for an exam. It says what they have to do, and hides how the cluster was broken.
-// What is hidden is packed, not encrypted: ksim has to read it on their computers.
+// sealedFile is the file that learners get for an exam. It shows the task and hides how the cluster was broken. The
+// hidden part is compressed, not encrypted, because ksim must read it on the learners' computers.
 type sealed struct {
 	Format int    `yaml:"ksim"`
 	Sealed string `yaml:"sealed"` // the drill's name
@@ -28,18 +28,19 @@ type sealed struct {
 	Packed string `yaml:"packed"`
 }
 
-// contents is what a sealed file hides: the drill, and the files beside it.
+// sealedContents is the hidden part of a sealed file: the drill and the files that it refers to.
 type contents struct {
 	Drill string            `json:"drill"`
 	Files map[string]string `json:"files"`
-	// Release is the one that the teacher's ksim has played the drill in. Learners get it, whatever their default is.
+	// Release is the Kubernetes release that the instructor's ksim used for the drill. It overrides the learners'
+	// default.
 	Release string `json:"release"`
 }
 
-// untold are the sections that learners do not need.
+// strippedSections lists the scenario sections that are removed from the learners' copy.
 var untold = []string{"solutions", "wrong", "then", "questions", "lesson", "expect"}
 
-// Seal returns the learners' copy of a drill that was read from a file.
+// Seal returns the sealed learners' copy of the drill s, which was parsed from the given source.
 func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 	if !Is(s) {
 		return nil, ErrNoDrill
@@ -82,7 +83,8 @@ func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 		{Key: "title", Value: s.Title}, {Key: "task", Value: s.Task}, {Key: "packed", Value: lines.String()}})
 }
 
-// Unseal returns the drill in a sealed file; false: the file is none. Its error says that it was damaged.
+// Unseal extracts the drill from a sealed file. isSealed is false if data is not a sealed file, and an error means that
+// the file is damaged.
 func Unseal(name string, data []byte) (from scenario.Source, is bool, err error) {
 	if !bytes.Contains(data, []byte("\nsealed:")) {
 		return from, false, nil

@@ -16,24 +16,26 @@ import (
 	"ksim/sim/shell"
 )
 
-// Session is what somebody has typed at the prompt of a drill, or in all drills of an exam, and what is handed in.
+// SavedSession records what a learner typed in a drill, or in all drills of an exam. It is the file that students
+// submit.
 type Session struct {
 	Format  int     `yaml:"ksim"`
-	Drill   string  `yaml:"drill"` // name of the scenario, or of the exam; "": any, it is a script
+	Drill   string  `yaml:"drill"` // name of the scenario or exam; "" for a plain script, which matches any drill
 	Seed    *uint64 `yaml:"seed"`
 	Student string  `yaml:"student"`
-	// Kubernetes is the release in which it was typed, and SavedBy the version of ksim; "": not known.
+	// Kubernetes is the release that the session was recorded in, and SavedBy is the ksim version. Either is "" if
+	// unknown.
 	Kubernetes string    `yaml:"kubernetes"`
 	SavedBy    string    `yaml:"savedBy"`
 	Typed      []typed   `yaml:"typed"`
-	Minutes    int       `yaml:"minutes"` // in an exam: how long it took, in real time
-	Drills     []Session `yaml:"drills"`  // of an exam: those that were begun
+	Minutes    int       `yaml:"minutes"` // for an exam, the wall-clock time that it took
+	Drills     []Session `yaml:"drills"`  // for an exam, the sessions of the drills that were started
 }
 
-// typed is a line of a saved session: a text, or a map where there is more to say.
+// savedLine is a line of a saved session. In YAML it is a string, or a map if it has input or timing.
 type typed runner.Line
 
-// DecodeNode reads a text, or {run, input, interrupt, at}.
+// DecodeNode decodes a string or a map with the keys run, input, interrupt and at.
 func (t *typed) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind != source.Map {
 		t.Run, _ = d.AnyScalar(n, "typed")
@@ -49,10 +51,10 @@ func (t *typed) DecodeNode(d *source.Decoder, n *source.Node) {
 	*t = typed{line.Run, line.Input, line.Interrupt, line.At}
 }
 
-// Schema is not asked for: people do not write this file.
+// Schema returns nil: session files are generated, so they need no editor schema.
 func (t *typed) Schema() map[string]any { return nil }
 
-// Script returns the session in which a script is typed, command by command.
+// FromScript returns a session that enters a shell script one command at a time.
 func Script(text string) *Session {
 	commands, rest := shell.Commands(text)
 	if strings.TrimSpace(rest) != "" {
@@ -65,14 +67,15 @@ func Script(text string) *Session {
 	return s
 }
 
-// saved matches a YAML file, which may begin with comments; a script is anything else.
+// ksimYAMLPattern matches the start of a ksim YAML file, which may begin with comments. Any other file is treated as a
+// script.
 var saved = regexp.MustCompile(`^(?:(?:#.*|---)?\n)*ksim:`)
 
-// Saved reports whether a file is YAML for ksim, such as a saved session, and not a script or something else.
+// IsKsimYAML reports whether text is a ksim YAML file, such as a saved session, rather than a script or other content.
 func Saved(text []byte) bool { return saved.MatchString(source.Unmarked(text)) }
 
-// Read reads a session that was saved, at the prompt of a drill or of ksim shell, or a script. Its error is a
-// *source.Problems that names the file.
+// Read parses a session saved by a drill or by ksim shell, or a plain script. The error is a *source.Problems that
+// names the file.
 func Read(file string, text []byte) (*Session, error) {
 	problems := &source.Problems{File: file}
 	if !Saved(text) {
@@ -116,7 +119,7 @@ func Read(file string, text []byte) (*Session, error) {
 		}
 		return s, problems.Err()
 	}
-	for _, name := range []string{"drill", "student"} { // 123e45 is a matriculation number, though it is not in quotes
+	for _, name := range []string{"drill", "student"} { // Treat these values as strings even if unquoted: 123e45 is a student ID, not a number.
 		if n := root.Get(name); n != nil && n.Kind == source.Scalar {
 			n.Style = source.Quoted
 		}
@@ -128,14 +131,14 @@ func Read(file string, text []byte) (*Session, error) {
 	return s, problems.Err()
 }
 
-// quoted is a text in quotes, with everything written out that YAML would change.
+// quotedString is a string that is marshaled in double quotes, with special characters escaped.
 type quoted string
 
 // MarshalYAML implements yaml.BytesMarshaler.
 func (q quoted) MarshalYAML() ([]byte, error) { return json.Marshal(string(q)) }
 
-// text returns what writes a text so that it is read as it is: in quotes if YAML would take it for anything else, such
-// as 007, null or 1e5.
+// yamlString returns a value that marshals to s and parses back unchanged. It quotes s if YAML would read it as another
+// type, as with 007, null or 1e5.
 func text(s string) any {
 	written, err := marshal(yaml.MapSlice{{Key: "text", Value: s}})
 	if err == nil {
@@ -150,13 +153,13 @@ func marshal(v any) ([]byte, error) {
 	return yaml.MarshalWithOptions(v, yaml.UseLiteralStyleIfMultiline(true), yaml.IndentSequence(true))
 }
 
-// Save writes the session as Read reads it.
+// Save serializes the session in the format that Read parses.
 func (s *Session) Save() ([]byte, error) {
 	written, err := marshal(append(yaml.MapSlice{{Key: "ksim", Value: 1}}, s.fields()...))
 	return append(bytes.TrimRight(written, "\n"), '\n'), err
 }
 
-// fields returns what a file has of the session.
+// yamlFields returns the session's YAML fields in file order.
 func (s *Session) fields() yaml.MapSlice {
 	file := yaml.MapSlice{{Key: "drill", Value: text(s.Drill)}}
 	if s.Seed != nil {
@@ -202,7 +205,8 @@ func (s *Session) fields() yaml.MapSlice {
 	return append(file, yaml.MapItem{Key: "typed", Value: lines})
 }
 
-// OtherKsim returns a version of ksim other than this one that has saved the session, or a drill of it; "": none has.
+// OtherVersion returns the ksim version that saved the session or one of its drills, if it differs from this one, and
+// "" otherwise.
 func (s *Session) OtherKsim(this string) string {
 	for _, part := range append([]Session{*s}, s.Drills...) {
 		if part.SavedBy != "" && part.SavedBy != this {
@@ -212,17 +216,17 @@ func (s *Session) OtherKsim(this string) string {
 	return ""
 }
 
-// Calls reports whether any line is a command that exists. A letter to the teacher has none.
+// HasKnownCommand reports whether any line is an existing command. A plain-text note to the instructor has none.
 func (s *Session) Calls() bool {
 	return slices.ContainsFunc(s.Lines(), func(line runner.Line) bool {
 		return slices.Contains(own, strings.TrimSpace(line.Run)) || shell.Calls(line.Run)
 	})
 }
 
-// own are the commands that a drill answers itself, and no machine.
+// builtinCommands are handled by the drill itself instead of by a shell.
 var own = []string{"task", "status", "hint", "done"}
 
-// Lines returns what is typed, in an exam that of all drills.
+// Lines returns the recorded lines, including those of all drills of an exam.
 func (s *Session) Lines() []runner.Line {
 	var lines []runner.Line
 	for _, line := range s.Typed {

@@ -10,7 +10,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// help is what help prints at the prompt of a drill.
+// helpText is the output of "help" at a drill's prompt.
 const help = `The drill
   task                         show the task again
   status                       show the time left, and what is graded
@@ -29,7 +29,8 @@ Keep the session
 help all lists every command, help COMMAND explains one.
 `
 
-// Answer answers the commands that are the drill's own. No time passes, and nothing is typed into the cluster.
+// RunBuiltin handles the drill's built-in commands, and reports whether line was one. No virtual time passes and
+// nothing is sent to the cluster.
 func (d *Drill) Answer(line string) (text string, answered bool) {
 	words := strings.Fields(line)
 	if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment > 0 {
@@ -39,9 +40,9 @@ func (d *Drill) Answer(line string) (text string, answered bool) {
 		return "", true
 	}
 	switch word := words[0]; {
-	case word == "why" && !strings.ContainsAny(line, ";&|"): // else the shell says so, and goes on
+	case word == "why" && !strings.ContainsAny(line, ";&|"): // in a compound command, the shell reports the error and continues
 		return "why does not work in a drill. Find the cause as in real life.\n", true
-	case word == "save": // for whoever keeps files
+	case word == "save": // handled by the caller, which has access to files
 		return "", true
 	case len(words) > 1:
 		return "", false
@@ -59,7 +60,7 @@ func (d *Drill) Answer(line string) (text string, answered bool) {
 		return "", false
 	}
 	at := d.Idle()
-	if d.Ended() { // at the time limit
+	if d.Ended() { // the time limit was reached
 		at = new(time.Duration)
 		*at = d.Now()
 	}
@@ -67,7 +68,7 @@ func (d *Drill) Answer(line string) (text string, answered bool) {
 	return text, true
 }
 
-// hint gives the next hint that fits what is there.
+// nextHint returns the next unused hint whose condition holds.
 func (d *Drill) hint() string {
 	for i, h := range d.scenario.Hints {
 		if d.hinted[i] || h.When != "" && !d.Holds(h.When) {
@@ -82,11 +83,11 @@ func (d *Drill) hint() string {
 	return "There are no more hints for the present state of the cluster.\n"
 }
 
-// Told returns the scenario with what the seed has picked: its steps, its solutions, its lesson. It gives everything
-// away, so it is for after the grade.
+// Solution returns the scenario with its variants resolved for the seed, including steps, solutions and lesson. It
+// reveals the answer, so show it only after grading.
 func (d *Drill) Told() *scenario.Scenario { return d.scenario }
 
-// Hinted returns the hints that were given, in the order of the scenario.
+// GivenHints returns the hints that were given, in scenario order.
 func (d *Drill) Hinted() []string {
 	var all []string
 	for i, h := range d.scenario.Hints {
@@ -97,7 +98,7 @@ func (d *Drill) Hinted() []string {
 	return all
 }
 
-// Status says how much time is left and what counts, and nothing of how it is decided.
+// Status describes the remaining time and what is graded, without revealing the conditions.
 func (d *Drill) Status() string {
 	var b strings.Builder
 	left := (d.Limit() - d.Now()).Truncate(time.Second)
@@ -126,7 +127,7 @@ func (d *Drill) Status() string {
 	return b.String()
 }
 
-// worth says what an entry of grade or harm counts: 3 points, or that it decides.
+// formatWeight describes the weight of a grade or harm entry: its points, or that it must hold.
 func worth(g *scenario.Grade) string {
 	switch {
 	case g.Fatal:
@@ -137,7 +138,7 @@ func worth(g *scenario.Grade) string {
 	return fmt.Sprintf("%d points", points(g))
 }
 
-// percent writes a share of a million: 60 %, 66.6 %.
+// formatMillionths formats a fraction in millionths as a percentage, such as "60 %" or "66.6 %".
 func percent(millionths int64) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%d", millionths/10_000, millionths/1000%10), ".0") + " %"
 }

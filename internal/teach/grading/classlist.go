@@ -16,21 +16,21 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// classmate is a line of a class list.
+// rosterEntry is one student in a class list.
 type classmate struct {
 	ID      string   `json:"-"`
 	Name    string   `json:"name,omitempty"`
 	Email   string   `json:"email,omitempty"`
 	Section string   `json:"section,omitempty"`
-	others  []string // more IDs, such as a login
+	others  []string // additional IDs, such as a login name
 }
 
-// headings are what the columns of class lists are called, as plain writes it: id, name, email and section in a list
-// for ksim; the others in exports of Moodle, Canvas, Blackboard, Brightspace and Gradescope. If a list has several
-// columns for a field, the one that comes first here counts.
+// columnHeaders lists the accepted column names of class lists, normalized by normalizeHeader. ksim's own format uses
+// id, name, email and section; the others come from Moodle, Canvas, Blackboard, Brightspace and Gradescope exports. If
+// several columns match a field, the earliest name here wins.
 var headings = struct{ id, name, first, last, email, section []string }{
 	id: []string{"sisuserid", "id", "studentid", "idnumber", "studentidnumber", "studentnumber", "sid", "orgdefinedid",
-		"username", "sisloginid", "login", "userid"}, // in Canvas, id is a number that people do not know
+		"username", "sisloginid", "login", "userid"}, // in Canvas, "id" is an internal number that students do not know
 	name:    []string{"name", "fullname", "student", "studentname"},
 	first:   []string{"firstname", "givenname"},
 	last:    []string{"lastname", "surname", "familyname"},
@@ -38,7 +38,7 @@ var headings = struct{ id, name, first, last, email, section []string }{
 	section: []string{"section", "sections", "group", "groups"},
 }
 
-// plain returns a heading in lower case, without spaces and signs.
+// normalizeHeader lowercases a column header and removes spaces and punctuation.
 func plain(heading string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsNumber(r) {
@@ -48,7 +48,7 @@ func plain(heading string) string {
 	}, heading)
 }
 
-// readClass reads a class list, which is a CSV file with a heading. If file is empty, there is no list.
+// readClass reads a class list from a CSV file with a header row. It returns nil if the file name is empty.
 func readClass(file string) (class []classmate, err error) {
 	if file == "" {
 		return nil, nil
@@ -67,7 +67,7 @@ func readClass(file string) (class []classmate, err error) {
 		return found
 	}
 	first := func(row, columns []string) string { return append(cells(row, columns...), "")[0] }
-	const inFolders = "identifier" // of Moodle: a number that is in the names of folders, and that people do not know
+	const inFolders = "identifier" // Moodle's internal number, which appears in folder names but is unknown to students
 	if len(cells(rows[0], slices.Concat(headings.id, headings.email, []string{inFolders})...)) == 0 {
 		return nil, fmt.Errorf(
 			"%s:1:1: no column is called id. Give this heading to the column with the students' IDs. The first line is: %s",
@@ -84,7 +84,7 @@ func readClass(file string) (class []classmate, err error) {
 		for _, number := range cells(row, inFolders) {
 			found = append(found, strings.TrimPrefix(number, "Participant "))
 		}
-		if len(found) == 0 && (c.Name == "" || c.Name == "Points Possible") { // Canvas has such a row
+		if len(found) == 0 && (c.Name == "" || c.Name == "Points Possible") { // Canvas exports include a "Points Possible" row
 			continue
 		}
 		if len(found) == 0 {
@@ -111,7 +111,7 @@ func readTable(file string) ([][]string, error) {
 		return nil, err
 	}
 	text := bytes.TrimPrefix(list.Data, []byte("\ufeff"))
-	if !utf8.Valid(text) { // Excel on Windows
+	if !utf8.Valid(text) { // Excel on Windows writes Windows-1252
 		text, err = charmap.Windows1252.NewDecoder().Bytes(text)
 		if err != nil {
 			return nil, err
@@ -135,7 +135,7 @@ func readTable(file string) ([][]string, error) {
 	return rows, nil
 }
 
-// names are what a student may be called in a session: each ID, the address, and the part of it before the @.
+// aliases returns the names that a session may use for the student: each ID, the email address, and its local part.
 func (c *classmate) names() []string {
 	local, _, _ := strings.Cut(c.Email, "@")
 	names := append([]string{c.ID, c.Email, local}, c.others...)

@@ -12,23 +12,23 @@ import (
 	"ksim/internal/report/layout"
 )
 
-// repeated matches the name of another file of the same kind: ann-2 as ksim writes it, "ann (1)" as browsers do.
+// numberedFilePattern matches the numbered name of a repeated file: "ann-2" from ksim, or "ann (1)" from a browser.
 var repeated = regexp.MustCompile(`^(.+?)(?:-(\d{1,3})| ?\((\d{1,3})\))$`)
 
-// tries returns the name of a file without the numbers that were added to it, and these.
+// splitAttemptNumbers splits a file name into its base and the attempt numbers appended to it.
 func tries(name string) (first string, numbers []int) {
 	for {
 		parts := repeated.FindStringSubmatch(name)
 		if parts == nil {
 			return name, numbers
 		}
-		n, _ := strconv.Atoi(parts[2] + parts[3]) // it is a number
+		n, _ := strconv.Atoi(parts[2] + parts[3]) // the pattern guarantees digits
 		name, numbers = parts[1], slices.Insert(numbers, 0, n)
 	}
 }
 
-// order says which of a student's files is the last: one that can be graded comes after others, then the numbers in the
-// names count.
+// sortKey orders a student's files so that the one that counts comes last: gradable files sort after the others, then
+// by attempt number.
 func (h *submission) order() []int {
 	_, numbers := tries(strings.TrimSuffix(filepath.Base(h.File), filepath.Ext(h.File)))
 	if h.Error != "" {
@@ -37,13 +37,13 @@ func (h *submission) order() []int {
 	return append([]int{1}, numbers...)
 }
 
-// isBy reports whether two files are by the same student. Files in different folders are not, unless the class list
-// knows whose these are: whoever puts another one's file into their own folder must not replace it.
+// hasSameAuthor reports whether two files are by the same student. Files in different folders are not, unless the class
+// list identifies both. This keeps a student from replacing a classmate's submission with a file in their own folder.
 func (h *submission) isBy(other *submission) bool {
 	return alike(h.Student, other.Student) && h.ID == other.ID && h.folder == other.folder
 }
 
-// latest returns a submission for each student, the last one, and notes the others there.
+// latestPerStudent returns each student's last submission, with a note that lists the others.
 func latest(all []*submission) (last []*submission) {
 	var students [][]*submission
 	for _, h := range all {
@@ -71,11 +71,13 @@ func latest(all []*submission) (last []*submission) {
 	return last
 }
 
-// endings are those of files that students hand in: sessions, scripts, and texts by mistake.
+// submissionExtensions lists the extensions of files that students submit: sessions, scripts, and text files sent by
+// mistake.
 var endings = []string{"", ".yaml", ".yml", ".txt", ".sh", ".bash"}
 
-// sorted tells what was handed in from other files that lie in the same folders: of the teacher (the drill, a list), of
-// the platform, of an operating system. If there is nothing else, it takes these for what was handed in.
+// separateUnrelatedFiles separates submissions from other files in the same folders, such as the instructor's drill or
+// class list, or files from the platform or operating system. If no submissions remain, it treats all files as
+// submissions.
 func sorted(all []*submission) (handedIn []*submission, others []string) {
 	for _, h := range all {
 		foreign := h.Error != "" && !h.Failed && len(h.fits) == 0 &&
@@ -92,13 +94,13 @@ func sorted(all []*submission) (handedIn []*submission, others []string) {
 	return handedIn, others
 }
 
-// enough is how many different commands two sessions must have in common to be told, besides those of the solutions.
-// chosen: if students choose the same next command every third time, 8 are the same by chance in one of 6500 pairs, and
-// a class of 30 has 435.
+// minSharedCommands is how many distinct commands, excluding those in the solutions, two identical sessions must have
+// to be reported as copies. A heuristic: if students pick the same next command a third of the time, 8 match by chance
+// in one of 6500 pairs, and a class of 30 has 435 pairs.
 const enough = 8
 
-// sameLines finds sessions that are the same, typed line for typed line. The teacher is told if that can hardly be
-// chance.
+// flagIdenticalSessions finds sessions whose commands are identical, and adds a note for the instructor if a
+// coincidence is unlikely.
 func sameLines(all []*submission) {
 	for _, h := range all {
 		i := slices.IndexFunc(all, func(o *submission) bool { return o.Typed == h.Typed && !alike(o.Student, h.Student) })

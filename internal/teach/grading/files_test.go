@@ -9,7 +9,7 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// handedIn returns files with the scores that their sessions got; one below 0 could not be graded.
+// scoredSubmissions returns submissions with the given scores. A negative score marks a file that could not be graded.
 func handedIn(t *testing.T, class []classmate, scores map[string]int, files ...submitted) []*submission {
 	all := whose(t, &Request{}, class, files...)
 	for _, h := range all {
@@ -20,7 +20,7 @@ func handedIn(t *testing.T, class []classmate, scores map[string]int, files ...s
 	return all
 }
 
-// TestTheLastFileOfAStudentCounts, whatever has numbered it.
+// TestTheLastFileOfAStudentCounts covers file numbering by ksim, browsers and platforms.
 func TestTheLastFileOfAStudentCounts(t *testing.T) {
 	class := []classmate{{ID: "ann"}, {ID: "eve"}, {ID: "7", Name: "Bob Lee"}}
 	for _, test := range []struct {
@@ -52,14 +52,14 @@ func TestTheLastFileOfAStudentCounts(t *testing.T) {
 	}
 }
 
-// TestOtherFilesAreNamedAtTheLast: the teacher sees what a student gave up by trying again.
+// TestEarlierAttemptsAreListedInNote checks that the instructor sees the scores of a student's superseded files.
 func TestOtherFilesAreNamedAtTheLast(t *testing.T) {
 	files := latest(handedIn(t, nil, map[string]int{"ann.yaml": 4}, submitted{"ann-2.yaml", "ann", "ann"},
 		submitted{"ann.yaml", "ann", "ann"}))
 	assert.Equal(t, []string{"also handed in ann.yaml (4 of 0 points); only ann-2.yaml counts"}, files[0].Notes)
 }
 
-// TestFilesOfOthersAreIgnored: a student who has handed in the wrong kind of file is not.
+// TestUnrelatedFilesAreIgnored also checks that a student who submitted the wrong kind of file is still listed.
 func TestFilesOfOthersAreIgnored(t *testing.T) {
 	class := []classmate{{ID: "ann"}, {ID: "bob"}}
 	files := []submitted{{"ann/x.yaml", "ann", "ann"}, {"ann/timestamp.txt", "", "ann"}, {"bob/answer.docx", "", "bob"},
@@ -76,11 +76,12 @@ func TestFilesOfOthersAreIgnored(t *testing.T) {
 	assert.Empty(t, others)
 }
 
-// TestOnlyLongSessionsAreToldToBeTheSame: many students find the one right command.
+// TestOnlyLongIdenticalSessionsAreFlagged checks the threshold for copies: many students independently find the one
+// correct command.
 func TestOnlyLongSessionsAreToldToBeTheSame(t *testing.T) {
 	for own, told := range map[int]bool{1: false, enough - 1: false, enough: true} {
 		var all []*submission
-		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} { // any order: each is found
+		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} { // any order: every matching pair is found
 			all = append(all, &submission{played: played{Result: &drill.Result{Student: student}, Typed: typed, Own: own}})
 		}
 		sameLines(all)

@@ -26,25 +26,25 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// class is how a class did in a drill.
+// classReport summarizes the results of a class in a drill.
 type class struct {
 	Drill, Title, Task string
-	Max, Passed        int // points, students
+	Max, Passed        int // maximum points, and number of students who passed
 	Students           []*submission
 	Played             []*submission
-	Doubts             []*submission // that the teacher should look at
-	Absent             []*submission // nothing was handed in
+	Doubts             []*submission // submissions that the instructor should review
+	Absent             []*submission // students who submitted nothing
 	Scores             []bar
-	Missed             []missed // those missed most often first
+	Missed             []missed // failed entries, most frequently failed first
 }
 
-// bar says how many students have some number of points: 12, or 10-14.
+// histogramBar holds the number of students with a score or score range, such as 12 or 10-14.
 type bar struct {
 	Points   string
 	Students int
 }
 
-// missed is an entry, and who has missed it.
+// missedEntry is a grade entry and the students who failed it.
 type missed struct {
 	Name string
 	By   []string
@@ -53,8 +53,8 @@ type missed struct {
 func classOf(scenario *scenario.Scenario, all []*submission) *class {
 	c := &class{Drill: scenario.Name, Title: scenario.Title, Task: strings.TrimSpace(scenario.Task), Students: all,
 		Max: all[0].Max}
-	const most = 11                 // bars. chosen: more have no room on a phone, and 100 points make tens
-	points := (c.Max + most) / most // in each bar
+	const most = 11                 // maximum number of bars. A heuristic: it fits on a phone, and 100 points split into tens.
+	points := (c.Max + most) / most // points per bar
 	for from := 0; from <= c.Max; from += points {
 		label := fmt.Sprint(from)
 		if to := min(from+points-1, c.Max); to > from {
@@ -111,7 +111,7 @@ func (c *class) write(s *cli.Streams, format cli.Choice) error {
 //go:embed platforms.yaml
 var platforms string
 
-// platform writes each student's grade in the format of a learning platform. The templates are in platforms.yaml.
+// writePlatform writes each student's grade in the format of a learning platform. The templates are in platforms.yaml.
 func (c *class) platform(s *cli.Streams, name cli.Choice) error {
 	t := template.Must(template.New("").Funcs(template.FuncMap{"quote": strconv.Quote, "judged": (*submission).Judged,
 		"said": (*submission).Said, "share": (*submission).Share,
@@ -136,7 +136,7 @@ func (c *class) platform(s *cli.Streams, name cli.Choice) error {
 //go:embed class.txt
 var table string
 
-// table shows a line for each learner and what went wrong most often.
+// writeTable writes a row for each student, followed by the most frequently failed entries.
 func (c *class) table(s *cli.Streams) error {
 	printable.Clean(c)
 	page := layout.Page{Writer: s.Out, Width: math.MaxInt}
@@ -147,9 +147,9 @@ func (c *class) table(s *cli.Streams) error {
 		"length": (*submission).Length}, c)
 }
 
-// csv writes a line for each learner, with a column for each entry of grade and harm.
+// writeCSV writes a row for each student, with a column for each grade and harm entry.
 func (c *class) csv(s *cli.Streams) error {
-	// What a student has chosen must be no formula, which a spreadsheet would calculate.
+	// Escape student-controlled text so that a spreadsheet does not evaluate it as a formula.
 	cell := func(text string) string {
 		if text != "" && strings.ContainsRune("=+-@", rune(text[0])) {
 			return "'" + text
@@ -174,7 +174,7 @@ func (c *class) csv(s *cli.Streams) error {
 	return csv.NewWriter(s.Out).WriteAll(rows)
 }
 
-// junit writes a suite for each learner, and a case for each entry.
+// writeJUnit writes a test suite for each student and a test case for each entry.
 func (c *class) junit(s *cli.Streams) error {
 	var runs []*story.Run
 	for _, h := range c.Students {
@@ -196,7 +196,7 @@ func (c *class) junit(s *cli.Streams) error {
 //go:embed class.html
 var markup string
 
-// html writes the teacher's page. It says nothing about the drill that students may not know afterwards.
+// writeHTML writes the instructor's page. It reveals nothing about the drill that students may not see afterward.
 func (c *class) html(s *cli.Streams) error {
 	printable.Clean(c)
 	share := func(part, all int) int { return 100 * part / max(all, 1) }
@@ -204,18 +204,18 @@ func (c *class) html(s *cli.Streams) error {
 		"judged": (*submission).Judged, "length": (*submission).Length}, c)
 }
 
-// Judged returns all entries as platforms add them up: what harm costs is less than nothing, and worth nothing. Detail
-// says when an entry was judged, and what was there instead.
+// PlatformEntries returns all entries in the form that platforms sum up: a harm entry has a maximum of 0 and a negative
+// score if it failed. Detail says when an entry was evaluated and what was observed.
 func (h *submission) Judged() []drill.Entry {
 	all := h.entries()
 	for i := range all {
 		e := &all[i]
-		if !e.Held && !strings.HasPrefix(e.Detail, e.Saw) { // more is known
+		if !e.Held && !strings.HasPrefix(e.Detail, e.Saw) { // Saw adds information that Detail lacks
 			e.Detail += "; " + e.Saw
 		}
 		if i >= len(h.Grade) {
 			e.Got, e.Points = e.Got-e.Points, 0
-			if h.Error != "" { // nothing was played, so nothing was harmed
+			if h.Error != "" { // the session was not replayed, so there is no harm to deduct
 				e.Got = 0
 			}
 		}
@@ -223,7 +223,7 @@ func (h *submission) Judged() []drill.Entry {
 	return all
 }
 
-// Said is the sentence for the learner.
+// Feedback returns the summary sentence for the student.
 func (h *submission) Said() string {
 	if h.Error != "" {
 		return "This could not be graded: " + h.Error
@@ -234,7 +234,7 @@ func (h *submission) Said() string {
 	return strings.TrimSpace(fmt.Sprintf("Not passed: %d of %d points. %s", h.Score, h.Max, h.NotExamined()))
 }
 
-// Share is the score from 0 to 1.
+// ScoreFraction returns the score as a fraction from 0 to 1.
 func (h *submission) Share() float64 {
 	if h.Max == 0 && h.Passed {
 		return 1

@@ -1,10 +1,9 @@
-// Package grading plays the sessions of a drill that learners have handed in, and writes their grades: as a table, as a
-// page for the teacher, and as the files that learning platforms read.
+// Package grading replays the drill sessions that students have submitted, and writes their grades as a table, as an
+// HTML page for the instructor, or in the formats of learning platforms.
 //
-// It leaves out how a session is judged: that is the drill's (internal/teach/drill).
+// Evaluating a single session is the job of package drill.
 //
-// What always holds: what one student hands in costs nobody else a point, and takes no more than so much memory and
-// time.
+// One student's submission never affects another's score, and each is replayed within fixed memory and time limits.
 //
 // Start reading at Request.Do.
 package grading
@@ -40,43 +39,43 @@ import (
 // Request holds the options of `ksim grade`.
 type Request struct {
 	Drill  string
-	Class  string // the file of the class list; "": there is none
+	Class  string // path of the class list; "" if there is none
 	Seeds  int
 	Output cli.Choice
 }
 
-// submission is a session that a student has handed in, and its grade.
+// submission is a session file that a student has submitted, with its grade.
 type submission struct {
 	played
 	classmate
 	File    string   `json:"file"`
-	TypedBy string   `json:"typedBy,omitempty"` // the student whom the session names, if it is another one
-	SameAs  string   `json:"sameAs,omitempty"`  // the student whose session this one is, or equals
-	Notes   []string `json:"notes,omitempty"`   // what the teacher should look at; it costs no points
+	TypedBy string   `json:"typedBy,omitempty"` // the student named in the session, if that is not the submitter
+	SameAs  string   `json:"sameAs,omitempty"`  // another student whose session is identical to this one
+	Notes   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
-	copied  string      // the student who has typed the same lines, if that can hardly be chance
-	names   []string    // of its folders, from the one that was named on the command line, and of the file without ending
-	folder  string      // the outermost one; "": there is none, or the class list knows whose it is
-	owner   string      // who has handed it in, as far as everything but the session itself says
-	fits    []classmate // whom of the class list the names fit; a single one is certain
+	copied  string      // the student with identical commands, if a coincidence is unlikely
+	names   []string    // folder names below the path given on the command line, then the file name without extension
+	folder  string      // the outermost folder; "" if there is none or the class list identifies its owner
+	owner   string      // the submitter, according to all evidence except the session itself
+	fits    []classmate // class list entries that match the path; a single match is conclusive
 	Written time.Time   `json:"-"`
 }
 
-// played is what a worker says of a session.
+// workerResult is what a worker process reports about a session.
 type played struct {
-	*drill.Result          // the worst of all plays
-	Says          string   `json:"-"`                 // the student whom the session names
-	Minutes       int      `json:"minutes,omitempty"` // that an exam took, in real time, as the session says
-	OtherKsim     string   `json:"savedBy,omitempty"` // the version of ksim that saved it, if it is not this one
-	Typed         string   `json:"-" text:"lines"`    // all lines
-	Strange       bool     `json:"-"`                 // the file has neither a session nor a script
-	Own           int      `json:"-"`                 // how many different commands of Typed are in no solution
-	Odd           []string `json:"-"`                 // what suggests that this is not all that the student has done
-	Error         string   `json:"error,omitempty"`   // why it could not be played; it is graded 0
-	Failed        bool     `json:"-"`                 // ksim could not play it, which is not the student's fault
+	*drill.Result          // the worst result of all replays
+	Says          string   `json:"-"`                 // the student named in the session
+	Minutes       int      `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
+	OtherKsim     string   `json:"savedBy,omitempty"` // the ksim version that saved the session, if it differs from this one
+	Typed         string   `json:"-" text:"lines"`    // all commands that were typed
+	Strange       bool     `json:"-"`                 // the file is neither a session nor a script
+	Own           int      `json:"-"`                 // number of distinct commands in Typed that appear in no solution
+	Odd           []string `json:"-"`                 // signs that the session may be incomplete or unusual
+	Error         string   `json:"error,omitempty"`   // why the session could not be replayed; its score is then 0
+	Failed        bool     `json:"-"`                 // ksim failed to replay the session, through no fault of the student
 }
 
-// fail notes that ksim could not play a session.
+// setInternalError records that ksim failed to replay a session.
 func (p *played) fail(err error) {
 	said, _, _ := strings.Cut(err.Error(), "\n")
 	*p = played{Failed: true, Error: "ksim failed, which is not the student's fault: " + said}
@@ -157,7 +156,8 @@ func loadSubject(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam, 
 	return loaded[0].Scenario, nil, nil
 }
 
-// gather lists the sessions in files and folders, by name. It leaves out the teacher's own files.
+// collectSubmissions lists the session files in the given files and folders, sorted by name within each folder. It
+// skips the instructor's own files.
 func gather(words []string, own ...string) (all []*submission, err error) {
 	for _, word := range words {
 		info, err := os.Stat(word)
@@ -168,20 +168,20 @@ func gather(words []string, own ...string) (all []*submission, err error) {
 			all = append(all, &submission{File: word, names: namesOf(word), Written: info.ModTime()})
 			continue
 		}
-		found, folder := len(all), word+string(filepath.Separator) // so that a link to a folder is followed
+		found, folder := len(all), word+string(filepath.Separator) // the trailing separator makes WalkDir follow a symlink to a folder
 		err = filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
-			below, _ := filepath.Rel(folder, path) // it is below
+			below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
 			h := &submission{File: path, names: namesOf(below)}
 			switch {
 			case err != nil && path == folder:
 				return err
 			case err != nil:
 				h.Error = files.Reason(err)
-			case path != folder && e.IsDir() && strings.HasPrefix(e.Name(), "."): // .git
+			case path != folder && e.IsDir() && strings.HasPrefix(e.Name(), "."): // skip hidden folders such as .git
 				return filepath.SkipDir
-			case e.IsDir() || strings.HasPrefix(e.Name(), "."): // .DS_Store
+			case e.IsDir() || strings.HasPrefix(e.Name(), "."): // skip hidden files such as .DS_Store
 				return nil
-			case !e.Type().IsRegular(): // a student decides where a link leads
+			case !e.Type().IsRegular(): // a student could point a symlink at any file
 				h.Error = "not an ordinary file, but a link or a device"
 			case cli.Replaces(path, own) != "":
 				return nil
@@ -202,11 +202,12 @@ func gather(words []string, own ...string) (all []*submission, err error) {
 	return all, nil
 }
 
-// canvas matches the name of a file from Canvas: the student with a number, a number of the file, and its own name.
+// canvasFilePattern matches the name of a file downloaded from Canvas: student name and number, file number, and
+// original name.
 var canvas = regexp.MustCompile(`^(\pL[^_]*(?:_LATE)?_\d+)_\d+_(.+)$`)
 
-// namesOf returns the names of a file's folders, and its own without the ending. What Canvas puts before the name of a
-// file counts as a folder.
+// pathElements returns the folder names of a path, then the file name without extension. The prefix that Canvas adds to
+// a file name counts as a folder.
 func namesOf(file string) []string {
 	names := strings.Split(strings.TrimSuffix(filepath.ToSlash(filepath.Clean(file)), filepath.Ext(file)), "/")
 	if parts := canvas.FindStringSubmatch(names[len(names)-1]); parts != nil {
@@ -215,7 +216,7 @@ func namesOf(file string) []string {
 	return names
 }
 
-// read reads a session, and checks that it can be played.
+// readSession reads a session file and checks that it can be replayed.
 func (p *played) read(file string, scenario *scenario.Scenario) (*drill.Session, error) {
 	text, err := files.Read(file, source.MaxBytes)
 	if err != nil {
@@ -239,7 +240,7 @@ func (p *played) read(file string, scenario *scenario.Scenario) (*drill.Session,
 	return session, nil
 }
 
-// notes tells the teacher what to look at.
+// printNotes prints the remarks and errors that the instructor should review.
 func (o *Request) notes(s *cli.Streams, all []*submission) {
 	files := map[string]string{}
 	for _, h := range all {
@@ -253,39 +254,39 @@ func (o *Request) notes(s *cli.Streams, all []*submission) {
 				s.Note("%s: %s", file, note)
 			}
 		}
-		if h.Error != "" && file != "" && o.Output != "table" && o.Output != "json" { // these two have a place for it
+		if h.Error != "" && file != "" && o.Output != "table" && o.Output != "json" { // table and JSON output already include the error
 			s.Note("%s: %s", file, h.Error)
 		}
 	}
 }
 
-// entries are all that was judged.
+// entries returns the grade entries followed by the harm entries.
 func (h *submission) entries() []drill.Entry { return slices.Concat(h.Grade, h.Harm) }
 
-// Length is the time from the prompt to done.
+// Length returns the virtual time from the first prompt to "done".
 func (h *submission) Length() time.Duration { return time.Duration(h.Duration) }
 
-// What a session may use; chosen: those of the largest drill need a tenth.
+// Resource limits for replaying one session. A heuristic: sessions of the largest drill need about a tenth of this.
 const (
-	SessionTime   = 30 * time.Second // of processors, for each of --seeds
+	SessionTime   = 30 * time.Second // CPU time for each of --seeds
 	SessionMemory = 1 << 30
 )
 
-// Worker is the command of the process in which a session is played. No person types it.
+// WorkerCommand is the hidden subcommand that replays one session in a separate process.
 const Worker = "grade-worker"
 
-// task is a file to grade, and whose it is if the session does not say.
+// workerTask is a file for a worker to grade. Student is used if the session names none.
 type task struct {
 	Drill, File, Student string
 	Seeds                int
-	Heap                 int // how large the heap may grow before it is collected, in bytes
+	Heap                 int // heap size in bytes at which the worker collects garbage
 }
 
-// play plays all sessions side by side, each in a process of its own: what it does there costs the others nothing. Each
-// is of so many drills. The error is a failure of ksim.
+// replayAll replays all sessions in parallel, each in its own process so that it cannot affect the others. drills is
+// the number of drills per session. An error means that ksim itself failed.
 func (o *Request) play(s *cli.Streams, scenario *scenario.Scenario, drills int, all []*submission) error {
 	limits := fence.Limits{Memory: SessionMemory, Time: time.Duration(o.Seeds*drills) * SessionTime}
-	// chosen: together the workers take what one process would, and none has to collect all the time.
+	// A heuristic: the workers share one process's memory budget, with a minimum that avoids constant garbage collection.
 	heap := max(memory.Budget/max(min(runtime.GOMAXPROCS(0), len(all)), 1), 96<<20)
 	return (&cli.Work{Streams: s}).Each(len(all), "sessions", func(i int) error {
 		h := all[i]
@@ -303,7 +304,7 @@ func (o *Request) play(s *cli.Streams, scenario *scenario.Scenario, drills int, 
 	})
 }
 
-// grade plays the file in a worker process and stores the outcome in p. If the worker crashes or exceeds its limits,
+// grade replays the file in a worker process and stores the outcome in p. If the worker crashes or exceeds its limits,
 // that is recorded in p too. An error means that no worker could be started.
 func (t *task) grade(p *played, limits fence.Limits) error {
 	var in, out bytes.Buffer
@@ -320,14 +321,14 @@ func (t *task) grade(p *played, limits fence.Limits) error {
 		p.Error = over.Error() + ", and was ended (see ksim help limits)"
 	} else if err := gob.NewDecoder(&out).Decode(p); err != nil {
 		p.fail(cmp.Or(ended, err))
-	} else if p.Result != nil && p.Harm == nil { // gob does not tell an empty list from none
+	} else if p.Result != nil && p.Harm == nil { // gob does not distinguish an empty slice from nil
 		p.Harm = []drill.Entry{}
 	}
 	return nil
 }
 
-// Work is the main function of a worker process. It reads a task from standard input and writes the result to standard
-// output.
+// RunWorker is the main function of a worker process. It reads a task from standard input and writes the result to
+// standard output.
 func Work(s *cli.Streams, _ []string) error {
 	var t task
 	if err := gob.NewDecoder(s.In).Decode(&t); err != nil {
@@ -340,7 +341,7 @@ func Work(s *cli.Streams, _ []string) error {
 	return gob.NewEncoder(cli.Exact(s.Out, false)).Encode(p)
 }
 
-// play replays a session in the variant of the drill in which it was typed, and stores the result in p. It does so
+// replaySession replays a session in the drill variant in which it was recorded, and stores the result in p. It does so
 // t.Seeds times, with different randomness after "done", and keeps the worst result.
 func (t *task) play(s *cli.Streams, p *played) error {
 	keeper := memory.Keep(t.Heap)
@@ -380,7 +381,7 @@ func (t *task) play(s *cli.Streams, p *played) error {
 			return err
 		}
 		if p.Result == nil || p.Better(result) {
-			result.After = nil // nobody asks for it
+			result.After = nil // not needed for grading
 			p.Result = result
 		}
 	}
@@ -407,7 +408,7 @@ func (p *played) inspect(session *drill.Session, drills []*scenario.Scenario) er
 			solutions += solution.Run + "\n"
 		}
 	}
-	answered := []string{"", "task", "status", "hint", "done", "help", "exit"} // by the drill itself
+	answered := []string{"", "task", "status", "hint", "done", "help", "exit"} // commands that do not act on the cluster
 	for _, line := range session.Lines() {
 		run := strings.TrimSpace(line.Run)
 		if slices.Contains(answered, run) {
@@ -423,7 +424,7 @@ func (p *played) inspect(session *drill.Session, drills []*scenario.Scenario) er
 	} else if !session.Calls() {
 		p.Odd = append(p.Odd, "none of the lines is a command that exists")
 	}
-	if session.Drill != "" && p.Open { // a script need not say it
+	if session.Drill != "" && p.Open { // a script does not need to end with "done"
 		p.Odd = append(p.Odd, "the file does not end with done: either it was cut off, or the student had not finished")
 	}
 	return nil

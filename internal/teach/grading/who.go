@@ -19,21 +19,21 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// alike reports whether two names are the same, whatever the case of their letters.
+// sameName reports whether two names are equal, ignoring case.
 func alike(a, b string) bool { return drill.SameStudent(a, b) }
 
 func among(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(other string) bool { return alike(other, name) })
 }
 
-// hasWord reports whether a name has a word, as platforms put their own words around a student's.
+// hasWord reports whether name contains word as a whole word. Platforms add their own text around a student's name.
 func hasWord(name, word string) bool {
 	found, err := regexp.MatchString(`(?i)(^|[^\pL\pN])`+regexp.QuoteMeta(word)+`($|[^\pL\pN])`, name)
 	return err == nil && found && word != ""
 }
 
-// named returns whom of a class the names of folders and files mean. A name that says it clearly comes first, and of
-// such names the outermost: the platform chooses those of folders, and a student that of the file.
+// matchStudents returns the students that a path's folder and file names refer to. Stronger matches take precedence,
+// and among them the outermost name, because the platform names the folders while the student names the file.
 func named(class []classmate, names []string) (found []classmate) {
 	for _, fits := range []func(c classmate, name string) bool{
 		func(c classmate, name string) bool {
@@ -61,22 +61,22 @@ func named(class []classmate, names []string) (found []classmate) {
 	return found
 }
 
-// fitting returns those whom a name fits.
+// studentsMatching returns the students that match a name according to fits.
 func fitting(class []classmate, name string, fits func(c classmate, name string) bool) (found []classmate) {
 	for _, c := range class {
 		if fits(c, name) {
 			found = append(found, c)
 		}
 	}
-	return slices.DeleteFunc(found, func(c classmate) bool { // ann-b is not ann
+	return slices.DeleteFunc(found, func(c classmate) bool { // prefer the longer ID: a file named ann-b does not belong to ann
 		return slices.ContainsFunc(found, func(other classmate) bool {
 			return !alike(other.ID, c.ID) && hasWord(other.ID, c.ID)
 		})
 	})
 }
 
-// hasName reports whether a person's name stands in a file's: "Ann Smith" in "Ann Smith_4711_file" (Moodle) and in
-// "smithann_4711_0815_ann" (Canvas).
+// hasName reports whether a file name contains a person's name, such as "Ann Smith" in "Ann Smith_4711_file" (Moodle)
+// or "smithann_4711_0815_ann" (Canvas).
 func hasName(file, person string) bool {
 	split := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) }
 	words := strings.FieldsFunc(strings.ToLower(person), split)
@@ -125,8 +125,8 @@ func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submissio
 	return nil
 }
 
-// ownName returns the name of a file, or if files in other folders are called alike, that of the innermost folder that
-// tells them apart.
+// distinguishingName returns a file's name or, if other folders contain files with that name, the innermost folder name
+// that tells them apart.
 func ownName(h *submission, all []*submission) string {
 	last := len(h.names) - 1
 	first, _ := tries(h.names[last])
@@ -146,15 +146,15 @@ func ownName(h *submission, all []*submission) string {
 	return h.names[last]
 }
 
-// gradescopeUsers reads who has handed in a file (gradescope-autograders.readthedocs.io, "Submission Metadata"). The
-// platform's file stands beside the folder of the submission. There students may have put one of their own, so the
-// outermost counts. None is no error: the teacher tries the autograder at home.
+// gradescopeUsers reads who submitted a file (gradescope-autograders.readthedocs.io, "Submission Metadata"). Gradescope
+// puts its metadata file next to the submission folder. Students can put a forged one inside, so the outermost file
+// wins. A missing file is not an error, so that instructors can test the autograder locally.
 func gradescopeUsers(file string) ([]classmate, error) {
 	path, err := filepath.Abs(file)
 	if err != nil {
 		return nil, err
 	}
-	for at, letter := range path { // each folder ends with a separator
+	for at, letter := range path { // visit each parent folder, outermost first
 		beside := path[:at+1] + "submission_metadata.json"
 		if letter != filepath.Separator {
 			continue
@@ -172,8 +172,8 @@ func gradescopeUsers(file string) ([]classmate, error) {
 	return nil, nil
 }
 
-// find returns the place in a class of the student whom a session calls so: by ID, else by another one, else by a name
-// that only one student has. -1: there is none.
+// findStudent returns the class list index of the student that a session names, matching by primary ID, then by alias,
+// then by a unique full name. It returns -1 if there is no match.
 func find(class []classmate, called string) int {
 	for _, is := range []func(c classmate) bool{
 		func(c classmate) bool { return alike(c.ID, called) },
@@ -187,7 +187,7 @@ func find(class []classmate, called string) int {
 	return -1
 }
 
-// belongs decides whose a session is, once it has been read. Doubt is noted.
+// resolveAuthor determines whose session this is after it has been read, and adds a note if that is uncertain.
 func (h *submission) belongs(class []classmate) {
 	said, student, certain := h.Says, h.owner, len(h.fits) == 1
 	listed := func(name string) int { return find(class, name) }
@@ -195,7 +195,7 @@ func (h *submission) belongs(class []classmate) {
 	case said == "":
 	case alike(said, student), listed(said) >= 0 && listed(said) == listed(student):
 		if !certain {
-			student = said // as the student writes it
+			student = said // use the student's own spelling
 		}
 	case listed(said) >= 0 && h.mayBe(class[listed(said)]), listed(said) < 0 && len(h.fits) > 1,
 		!certain && slices.ContainsFunc(h.names, func(name string) bool { return hasWord(name, said) }):
@@ -214,19 +214,19 @@ func (h *submission) belongs(class []classmate) {
 	} else if class != nil {
 		h.doubt("%s is not on the class list", student)
 	}
-	other := h.TypedBy != "" // whose variant it is, then
+	other := h.TypedBy != "" // a session typed by someone else has that student's variant
 	if own := drill.SeedOf(cmp.Or(said, student), h.Scenario); h.Error == "" && h.Seed != own && !other {
 		h.doubt("played with seed %d, as it was typed; the variant of %s has another seed", h.Seed, student)
 	}
 	h.Student = printable.Line(student)
 }
 
-// mayBe reports whether the names of a file and its folders fit a student.
+// isCandidate reports whether the submission's path matches the given student.
 func (h *submission) mayBe(c classmate) bool {
 	return slices.ContainsFunc(h.fits, func(other classmate) bool { return other.ID == c.ID })
 }
 
-// ask has the teacher say whose a file is, because its name fits several students.
+// noteAmbiguousOwner asks the instructor to rename a file whose name matches several students.
 func (h *submission) ask() {
 	var ids []string
 	h.Name = h.fits[0].Name
@@ -246,7 +246,7 @@ func (h *submission) doubt(format string, args ...any) {
 	h.Notes = append(h.Notes, printable.Line(fmt.Sprintf(format, args...)))
 }
 
-// absent returns an entry for each student of the class who has no submission.
+// missingSubmissions returns a placeholder for each student in the class who submitted nothing.
 func absent(class []classmate, all []*submission, scenario *scenario.Scenario) (missing []*submission) {
 	for _, c := range class {
 		if slices.ContainsFunc(all, func(h *submission) bool { return h.ID == c.ID }) {
@@ -263,5 +263,5 @@ func absent(class []classmate, all []*submission, scenario *scenario.Scenario) (
 	return missing
 }
 
-// nothing is the error of students who have handed in nothing.
+// noSubmissionError is the error text for students who submitted nothing.
 const nothing = "nothing was handed in"

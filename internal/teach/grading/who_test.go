@@ -14,10 +14,10 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// submitted is a file, the student whom its session names, and whose it should be found to be.
+// testFile is a file path, the student named in its session, and the expected author.
 type submitted struct{ file, says, student string }
 
-// whose finds out whose some files are, as ksim grade does, and returns them.
+// resolveAuthors determines the authors of files as ksim grade does, checks them, and returns the submissions.
 func whose(t *testing.T, o *Request, class []classmate, files ...submitted) []*submission {
 	t.Helper()
 	var all []*submission
@@ -36,16 +36,16 @@ func whose(t *testing.T, o *Request, class []classmate, files ...submitted) []*s
 	return all
 }
 
-// TestFilesSayWhoseTheyAre: each platform has its own way to name files, and honest students are not in doubt.
+// TestAuthorsAreInferredFromPaths covers each platform's file naming, and checks that honest students are not flagged.
 func TestFilesSayWhoseTheyAre(t *testing.T) {
 	for _, files := range [][]submitted{
 		{{"ann.yaml", "ann", "ann"}, {"Bob.yaml", "bob", "bob"}, {"cyd.sh", "", "cyd"}},
 		{{"smith_4711_0815_ann-2.yaml", "ann", "ann"}},
 		{{"in/ann/solution.yaml", "ann", "ann"}, {"in/Bob/solution.yaml", "bob", "bob"},
 			{"in/cyd/Solution.yaml", "cyd", "cyd"}},
-		{{"ann/week-1/ps1.yaml", "ann", "ann"}, {"bob/week-1/ps1.yaml", "bob", "bob"}}, // nbgrader
+		{{"ann/week-1/ps1.yaml", "ann", "ann"}, {"bob/week-1/ps1.yaml", "bob", "bob"}}, // nbgrader's layout
 		{{"in/ann/solution.yaml", "ann", "ann"}, {"in/bob/mine.yaml", "bob", "bob"}},
-		{{"in/ann/solution.yaml", "ann", "ann"}}, // one alone
+		{{"in/ann/solution.yaml", "ann", "ann"}}, // a single submission
 		{{"Jose\u0301.yaml", "jos\u00e9", "jos\u00e9"}},
 	} {
 		for _, h := range whose(t, &Request{}, nil, files...) {
@@ -57,7 +57,7 @@ func TestFilesSayWhoseTheyAre(t *testing.T) {
 	}
 }
 
-// TestDoubtIsReported: whoever hands in what another one has typed, or has chosen a variant, is found out.
+// TestSuspiciousSubmissionsAreFlagged covers a session typed by another student, and one with a hand-picked seed.
 func TestDoubtIsReported(t *testing.T) {
 	files := whose(t, &Request{}, nil, submitted{"bob.yaml", "ann", "bob"}, submitted{"joanna.yaml", "ann", "joanna"})
 	for _, h := range files {
@@ -74,7 +74,7 @@ func TestDoubtIsReported(t *testing.T) {
 const classList = "\ufeffID;Name;Email;Section\r\n4711;Ann Smith;ann.smith@example.edu;A\r\n0815;Bob Lee;bob@example.edu;B\r\n" +
 	"123e45;Cyd Lee;cyd@example.edu;B\r\n"
 
-// TestAClassListKnowsItsStudents by ID, address or name, wherever these stand in the names of folders and files.
+// TestClassListMatchesStudents checks matching by ID, email address or name anywhere in a file's path.
 func TestAClassListKnowsItsStudents(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "class.csv")
 	require.NoError(t, os.WriteFile(file, []byte(classList), 0o644))
@@ -91,7 +91,7 @@ func TestAClassListKnowsItsStudents(t *testing.T) {
 	assert.Equal(t, "0815", files[3].SameAs)
 	assert.Contains(t, strings.Join(files[4].Notes, "\n"), "eve is not on the class list")
 
-	// Their addresses and names mean them as well as their IDs do.
+	// A session may name its student by email address or name as well as by ID.
 	for _, said := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "4711"} {
 		h := whose(t, &Request{}, class, submitted{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
 		assert.Empty(t, h.Notes, said)
@@ -100,7 +100,7 @@ func TestAClassListKnowsItsStudents(t *testing.T) {
 
 }
 
-// TestClassListsOfOtherProgramsAreRead: each platform has its own headings, and a spreadsheet its own letters.
+// TestClassListsOfOtherProgramsAreRead covers the column headers of each platform and the encodings of spreadsheets.
 func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "class.csv")
 	for text, want := range map[string]classmate{
@@ -133,7 +133,7 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 	assert.ErrorContains(t, err, "save the class list as CSV")
 }
 
-// TestStudentsWithOneName: the teacher learns that there are two of them, and how to say whose the file is.
+// TestStudentsWithSameNameAreReported checks that the instructor is told about the ambiguity and how to resolve it.
 func TestStudentsWithOneName(t *testing.T) {
 	class := []classmate{{ID: "4711", Name: "Ann Smith", others: []string{"98"}},
 		{ID: "4714", Name: "Ann Smith", others: []string{"99"}}, {ID: "0815", Name: "Bob Lee"}}
@@ -152,7 +152,8 @@ func TestStudentsWithOneName(t *testing.T) {
 	assert.Equal(t, "4711", h.TypedBy, "a student chooses the name of the file, and the platform that of the folder")
 }
 
-// TestPlatformsSayWhoHandedIn: the platform's word counts, not that of a file which the student has put beside.
+// TestPlatformMetadataIdentifiesSubmitter checks that the platform's metadata wins over a metadata file that the
+// student included.
 func TestPlatformsSayWhoHandedIn(t *testing.T) {
 	root := t.TempDir()
 	metadata := func(dir, email string) {
@@ -172,7 +173,7 @@ func TestPlatformsSayWhoHandedIn(t *testing.T) {
 	whose(t, &Request{Output: "classroom50"}, nil, submitted{"solution.yaml", "octo-ann", "octo-ann"})
 }
 
-// TestEveryFileOfAFolderIsListed: platforms put each file into a folder, and a link leads where a student wants.
+// TestEveryFileOfAFolderIsListed covers per-student subfolders, and symlinks, which a student could point anywhere.
 func TestEveryFileOfAFolderIsListed(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, os.MkdirAll(filepath.Join(folder, "Ann Smith_1_file", ".git"), 0o755))

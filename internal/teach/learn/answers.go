@@ -1,9 +1,8 @@
-// Package learn asks the questions of a scenario: it reads what a learner answers, and judges it by what a run shows.
+// Package learn handles a scenario's questions: it parses a learner's answers and checks them against a run.
 //
-// It leaves out prompts and stories: the caller plays the scenario, asks in the order of Questions, and tells what
-// happened.
+// It does not prompt or print. The caller runs the scenario, asks in the order of Questions, and shows the outcome.
 //
-// What always holds: the answer that counts as right is the one of this run, not one that somebody wrote down.
+// The correct answer is always the one that the run shows.
 package learn
 
 import (
@@ -20,16 +19,16 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// Result is how a learner has answered. Its JSON is the interface of ksim learn -o json.
+// Result holds a learner's answers. Its JSON form is the output format of ksim learn -o json.
 type Result struct {
 	Scenario  string   `json:"scenario"`
 	Seed      uint64   `json:"seed"`
-	Score     int      `json:"score"` // answers that were right
+	Score     int      `json:"score"` // number of correct answers
 	Max       int      `json:"max"`
 	Questions []Answer `json:"questions"`
 }
 
-// Answer is a question with the answer that was given, "" for none, and the right one.
+// Answer holds a question, the learner's answer ("" for none) and the correct answer.
 type Answer struct {
 	Ask     string `json:"ask"`
 	Given   string `json:"given"`
@@ -38,7 +37,7 @@ type Answer struct {
 	Because string `json:"because"`
 }
 
-// Questions returns the questions of a scenario in the order in which they are asked: that of their steps.
+// Questions returns a scenario's questions in the order in which they are asked, which is the order of their steps.
 func Questions(s *scenario.Scenario) []scenario.Question {
 	step := func(q scenario.Question) int {
 		return slices.IndexFunc(s.Steps, func(s scenario.Step) bool { return s.Name == q.Before })
@@ -48,15 +47,15 @@ func Questions(s *scenario.Scenario) []scenario.Question {
 	return questions
 }
 
-// Reply is an answer as it was given.
+// Reply is a learner's parsed answer.
 type Reply struct {
-	Choice int // from 1
+	Choice int // 1-based index of the choice
 	Time   time.Duration
 	Given  bool
 }
 
-// exactly reads an answer that is the number or the whole text of a choice, or a length of time: what cannot be meant
-// otherwise. false: it is none.
+// parseExact parses an unambiguous answer: a choice's number or full text, or a duration. It returns false for anything
+// else.
 func exactly(q *scenario.Question, text string) (Reply, bool) {
 	text = strings.Join(strings.Fields(text), " ")
 	if q.Measured != "" {
@@ -70,7 +69,7 @@ func exactly(q *scenario.Question, text string) (Reply, bool) {
 	return Reply{Choice: i + 1, Given: true}, i >= 0
 }
 
-// Read reads an answer, which may also be a part of one choice's text. Its error says what can be answered.
+// ParseReply parses an answer, which may also be a unique part of a choice's text. The error lists the valid answers.
 func Read(q *scenario.Question, text string) (Reply, error) {
 	if reply, ok := exactly(q, text); ok {
 		return reply, nil
@@ -100,12 +99,12 @@ var (
 	minuteForm = regexp.MustCompile(`^([0-9]+):([0-5][0-9])$`)
 )
 
-// units are the names of units of time, without the s of the plural.
+// timeUnits maps the singular names of time units to their durations.
 var units = map[string]time.Duration{"": time.Second, "s": time.Second, "sec": time.Second, "second": time.Second,
 	"m": time.Minute, "min": time.Minute, "minute": time.Minute, "h": time.Hour, "hour": time.Hour,
 	"ms": time.Millisecond, "millisecond": time.Millisecond}
 
-// readTime reads a length of time as people write it: 50, 50s, 1m10s, 6 minutes, 1:10.
+// parseDuration parses an informal duration such as 50, 50s, 1m10s, 6 minutes or 1:10.
 func readTime(text string) (time.Duration, error) {
 	wrong := fmt.Errorf("%q is not a time; answer with seconds, or as 50s, 1m10s, 6 minutes", text)
 	plain := strings.TrimSpace(timeWords.ReplaceAllString(strings.ToLower(text), " "))
@@ -134,7 +133,8 @@ func readTime(text string) (time.Duration, error) {
 	return time.Duration(total), nil
 }
 
-// Judge compares a reply with what a run shows. within is the question's own tolerance.
+// Check compares a reply with the answer that a run shows. A measured answer may be off by the question's Within
+// tolerance.
 func Judge(q *scenario.Question, reply Reply, shown runner.Answer) Answer {
 	answer := Answer{Ask: q.Ask, Given: words(q, reply.Choice, reply.Time), Because: strings.TrimSpace(q.Because),
 		Answer: words(q, shown.Choice, shown.Time)}
@@ -149,7 +149,7 @@ func Judge(q *scenario.Question, reply Reply, shown runner.Answer) Answer {
 	return answer
 }
 
-// words writes an answer: the text of the choice, or the time to a tenth of a second.
+// formatAnswer returns the text of a choice, or a duration rounded to a tenth of a second.
 func words(q *scenario.Question, choice int, length time.Duration) string {
 	if q.Measured != "" {
 		text := length.Round(100 * time.Millisecond).String()
@@ -171,8 +171,8 @@ func counted(questions int) string {
 	return fmt.Sprintf("are %d questions", questions)
 }
 
-// ReadAll reads a file of answers, one a line in the order of Questions; an empty line is no answer. All that is wrong
-// is in its error, each with its place.
+// ParseReplies parses a file with one answer per line in the order of Questions; an empty line skips a question. The
+// error lists every problem with its position.
 func ReadAll(questions []scenario.Question, file string, text string) ([]Reply, error) {
 	lines := strings.Split(strings.TrimSuffix(source.Unmarked([]byte(text)), "\n"), "\n")
 	var wrong []string

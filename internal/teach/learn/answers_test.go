@@ -12,7 +12,7 @@ import (
 
 func TestTimesAreReadAsPeopleWriteThem(t *testing.T) {
 	q := &scenario.Question{Measured: "something"}
-	for text, want := range map[string]time.Duration{ // any order: each by itself
+	for text, want := range map[string]time.Duration{ // any order: each case is checked independently
 		"50": 50 * time.Second, "50s": 50 * time.Second, " 50 s ": 50 * time.Second, "1m10s": 70 * time.Second,
 		"6 minutes": 6 * time.Minute, "about 1 min 30 seconds": 90 * time.Second, "1:10": 70 * time.Second,
 		"0.5": 500 * time.Millisecond, "1 hour, 2 minutes and 3 s": 3723 * time.Second, "300ms": 300 * time.Millisecond,
@@ -27,12 +27,11 @@ func TestTimesAreReadAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-// A choice is meant by its number, its text, or a part that no other choice has; what may be meant otherwise is asked
-// again.
+// A choice can be given by its number, its text, or a unique part of its text. Ambiguous answers are rejected.
 func TestChoicesAreReadByNumberOrText(t *testing.T) {
 	q := &scenario.Question{Choices: []scenario.Scalar{"at once", "after about 50 seconds", "after about 6 minutes",
 		"never"}}
-	for text, want := range map[string]int{ // any order: each by itself
+	for text, want := range map[string]int{ // any order: each case is checked independently
 		"3": 3, "3)": 3, "At once": 1, "after about 6": 3, "6 minutes": 3, "n": 4, "50 seconds": 2,
 	} {
 		reply, err := Read(q, text)
@@ -49,7 +48,7 @@ func TestMeasuredAnswersMayBeOffByTheTolerance(t *testing.T) {
 	within := 10 * time.Second
 	q := &scenario.Question{Measured: "something", Within: &within}
 	shown := runner.Answer{Time: 50 * time.Second}
-	for seconds, right := range map[int]bool{39: false, 40: true, 60: true, 61: false} { // any order: each by itself
+	for seconds, right := range map[int]bool{39: false, 40: true, 60: true, 61: false} { // any order: each case is checked independently
 		reply := Reply{Time: time.Duration(seconds) * time.Second, Given: true}
 		require.Equal(t, right, Judge(q, reply, shown).Right, seconds)
 	}

@@ -10,14 +10,14 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// drilled is how a drill went with one seed. Time stands still at its prompt, so who types nothing and says done has
-// done so at once; who waits gives up at the time limit.
+// drillResults holds the results of a drill with one seed. untouched is for a learner who types "done" immediately, and
+// waited for one who does nothing until the time limit.
 type drilled struct {
 	untouched, waited *drill.Result
 	solutions, wrong  []*drill.Result
 }
 
-// playDrill plays the drill of a scenario without a learner, and with each of the sessions that the file has.
+// runDrill runs a scenario's drill without any commands, and with each solution and wrong solution in the file.
 func playDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*drilled, error) {
 	var failed error
 	play := func(script string, idle time.Duration) *drill.Result {
@@ -38,7 +38,7 @@ func playDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) b
 	return d, failed
 }
 
-// drill judges the drill with every seed; each fault is told once.
+// checkDrill checks the drill's results for every seed. Each finding is reported once.
 func (c *Case) drill() []Fault {
 	if !drill.Is(c.Scenario) {
 		return nil
@@ -104,7 +104,7 @@ func (c *Case) drill() []Fault {
 
 func points(r *drill.Result) string { return fmt.Sprintf("%d of %d points", r.Score, r.Max) }
 
-// missed names the entries that do not hold.
+// describeFailedEntries lists the entries that do not hold.
 func missed(r *drill.Result) string {
 	var list []string
 	for _, e := range slices.Concat(r.Grade, r.Harm) {

@@ -12,7 +12,7 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+// These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
 var (
@@ -20,8 +20,8 @@ var (
 	firstSeed  = flag.Uint64("first-seed", 1, "where they begin")
 )
 
-// Luck decides nothing: whoever types a solution gets all the points, whatever the seed, and whoever types a wrong way
-// misses the entry that it names. ksim check says the same with a few seeds.
+// For every seed, each solution earns all points and each wrong solution fails the entry that it names. ksim check does
+// the same with a few seeds.
 func TestDrillsWithManySeeds(t *testing.T) {
 	if *drillSeeds == 0 {
 		t.Skip("takes long: go test ./internal/teach/proof -run ManySeeds -drill-seeds 50 -timeout 2h")

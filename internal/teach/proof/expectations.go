@@ -10,7 +10,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// steps returns the steps that did not go as the file says, each once.
+// checkSteps returns one finding for each step that did not end as the file specifies.
 func (c *Case) steps() []Fault {
 	var faults []Fault
 	seen := map[string]int{}
@@ -30,7 +30,7 @@ func (c *Case) steps() []Fault {
 	return faults
 }
 
-// acceptExit says how to accept a step's exit status, if that is what is wrong with it.
+// suggestExitStatus says how to accept a step's exit status, or returns "" if the exit status is not the problem.
 func acceptExit(p *Played, wanted *scenario.Step) string {
 	for _, step := range p.Result.Steps {
 		if step.Name == wanted.Name && step.Exit > 0 && !wanted.Exit.Any && step.Exit != wanted.Exit.Status {
@@ -40,7 +40,8 @@ func acceptExit(p *Played, wanted *scenario.Step) string {
 	return ""
 }
 
-// expectation judges one: it holds in every play, and fails without the steps unless it is steady.
+// checkExpectation checks that expectation i holds in every run, and that it fails without the steps unless it is
+// marked steady.
 func (c *Case) expectation(i int) []Fault {
 	e := &c.Scenario.Expect[i]
 	path := fmt.Sprintf("expect[%d]", i)
@@ -65,8 +66,8 @@ func (c *Case) expectation(i int) []Fault {
 		"again: true), or add steady: true if the steps must not change it", "%q holds without the steps, too", e.Name)}
 }
 
-// spread returns the first and the last time at which an eventually with a window becomes true over the plays; known is
-// false if it never does in one of them.
+// becomeTrueRange returns the earliest and latest time, across runs, at which an "eventually" expectation with a window
+// becomes true. known is false if it never does in some run.
 func (c *Case) spread(i int) (from, to time.Duration, known bool) {
 	e := &c.Scenario.Expect[i]
 	if e.Eventually == "" || e.Between == nil {
@@ -92,7 +93,7 @@ func between(from, to time.Duration) string {
 	return "between " + scenario.Clock(from) + " and " + scenario.Clock(to)
 }
 
-// with says with how many of the seeds.
+// describeSeeds says how many of the seeds the given runs represent.
 func (c *Case) with(some []*Played) string {
 	switch {
 	case len(c.Whole) == 1:

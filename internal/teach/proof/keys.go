@@ -8,9 +8,8 @@ import (
 	"ksim/internal/scenario"
 )
 
-// key judges the answer key of a question with choices: at the moment that the question is about, the right choice
-// holds and no other does. If the file says nothing about its choices, the condition of the expectation that shows the
-// answer must hold then.
+// checkAnswerKey checks a multiple-choice question: at the moment that it is about, the correct choice must hold and no
+// other may. If the choices have no conditions, the expectation named by "shown" must hold at that moment.
 func (c *Case) key(i int) []Fault {
 	path := fmt.Sprintf("questions[%d]", i)
 	q := &c.Scenario.Questions[i]
@@ -44,12 +43,12 @@ func (c *Case) key(i int) []Fault {
 	return nil
 }
 
-// about says which moment a question is about.
+// describeMoment says which moment a question is about.
 func about(q *scenario.Question) string {
 	return fmt.Sprintf("%s after %q begins", scenario.Duration(*q.At), q.Before)
 }
 
-// claims judges what the file says about each choice.
+// checkChoiceConditions checks that only the correct choice's "holds" condition is true.
 func (c *Case) claims(i int, p *Played) *Fault {
 	q, a := &p.Scenario.Questions[i], p.asked[i]
 	for n, holds := range a.holds {
@@ -68,8 +67,8 @@ func (c *Case) claims(i int, p *Played) *Fault {
 	return nil
 }
 
-// printed judges a question about what a command says: the output of its step has what the right choice says, and
-// nothing of what the others do.
+// checkPrintedOutput checks a question about a command's output: the output must match the correct choice's pattern and
+// no other.
 func (c *Case) printed(i int, p *Played) *Fault {
 	q := &p.Scenario.Questions[i]
 	step := p.step(q.Before)
@@ -92,8 +91,8 @@ func (c *Case) printed(i int, p *Played) *Fault {
 	return nil
 }
 
-// timed judges a question that asks when something happens: of the times that the choices name, the right one must be
-// the nearest to that of the run.
+// checkChoiceTimes checks a question about when something happens: the correct choice must name the time closest to the
+// one in the run.
 func (c *Case) timed(i int, p *Played) *Fault {
 	q := &p.Scenario.Questions[i]
 	asked := p.step(q.Before)
@@ -123,8 +122,8 @@ func (c *Case) timed(i int, p *Played) *Fault {
 	return &fault
 }
 
-// apart returns how many times as long the longer of two times is as the shorter one, in thousandths. A second more or
-// less does not count: "at once" is 0.
+// durationRatio returns the ratio of the longer duration to the shorter one, in thousandths. It adds a second to both,
+// so that 0 ("at once") can be compared.
 func apart(a, b time.Duration) int64 {
 	a, b = max(a, 0)+time.Second, b+time.Second
 	return int64(max(a, b) * 1000 / min(a, b))

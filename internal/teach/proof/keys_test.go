@@ -12,8 +12,8 @@ import (
 	"ksim/internal/thorough"
 )
 
-// Every answer key of the course is right at the moment that its question is about, and the other choices are wrong
-// then. (ksim check plays more seeds.)
+// In every question of the course, only the correct choice holds at the moment that the question is about. (ksim check
+// uses more seeds.)
 func TestTheAnswerKeysOfTheCourse(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		from, err := scenario.Builtin(name)
@@ -43,7 +43,7 @@ func TestTheAnswerKeysOfTheCourse(t *testing.T) {
 	}
 }
 
-// refusesOtherKeys tests that any other key of a question would be reported.
+// assertOtherAnswersRejected checks that any other answer key for question i would be reported.
 func (c *Case) refusesOtherKeys(t *testing.T, i int) {
 	q := &c.Whole[0].Scenario.Questions[i]
 	if q.Measured != "" {
@@ -60,15 +60,15 @@ func (c *Case) refusesOtherKeys(t *testing.T, i int) {
 	}
 }
 
-// A question asked how many pods are ready ten minutes after a crash, and its key was right for eight: two minutes
-// later the scenario has repaired everything. at: and shown: find that, without holds:.
+// Regression test: a question asked how many pods are ready ten minutes after a crash, but its key was correct only at
+// eight, before the scenario repaired everything. The at: and shown: fields must catch that without holds:.
 func TestAKeyMustBeRightAtItsMoment(t *testing.T) {
 	for _, name := range []string{"no-room", "zone-loss-spread"} {
 		from, err := scenario.Builtin(name)
 		require.NoError(t, err)
 		text := regexp.MustCompile(`    holds:\n(      - .*\n)+`).ReplaceAllString(string(from.Data), "")
-		text = strings.Replace(text, "eight minutes later", "twenty-five minutes later", 1) // the text does not count
-		for at, message := range map[string]string{                                         // any order: each by itself
+		text = strings.Replace(text, "eight minutes later", "twenty-five minutes later", 1) // the wording of the question is not checked
+		for at, message := range map[string]string{                                         // any order: each case is checked independently
 			"8m":  "",
 			"10m": `the answer "four" is not right at the moment that the question is about`,
 			"2h":  "and the run ends at",
@@ -89,7 +89,7 @@ func TestAKeyMustBeRightAtItsMoment(t *testing.T) {
 	}
 }
 
-// Of choices that are times, the run measures which is the nearest.
+// If the choices are times, the correct one must be closest to the time measured in the run.
 func TestAKeyThatIsATimeIsTheNearest(t *testing.T) {
 	const text = `ksim: 1
 name: small

@@ -7,23 +7,23 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// answered is what a run showed at the moment that a question is about.
+// observation is what a run showed at the moment that a question is about.
 type answered struct {
-	named bool          // the question has such a moment
-	after time.Duration // since its step begins
-	at    time.Duration // since the start
-	known bool          // the run came that far
-	holds []bool        // for each choice that says what is true then
-	shown bool          // the condition of the expectation that shows the answer held
+	named bool          // the question specifies such a moment
+	after time.Duration // offset of the moment from the start of the question's step
+	at    time.Duration // time of the moment since the scenario started
+	known bool          // the run reached the moment
+	holds []bool        // whether each choice's condition held at the moment
+	shown bool          // the condition of the question's "shown" expectation held
 }
 
-// asker looks at the cluster whenever the moment of a question has come. It never changes anything.
+// questionObserver evaluates each question's conditions at the moment that it is about. It does not affect the run.
 type asker struct {
 	questions []scenario.Question
 	answers   []answered
 	holds     [][]func() bool
 	shown     []func() bool
-	open      int // moments still to come
+	open      int // number of moments not yet reached
 }
 
 func newAsker(run *runner.Run, s *scenario.Scenario) (*asker, error) {
@@ -58,7 +58,7 @@ func newAsker(run *runner.Run, s *scenario.Scenario) (*asker, error) {
 	return a, nil
 }
 
-// expectation returns that of a name, nil if there is none.
+// findExpectation returns the expectation with the given name, or nil.
 func expectation(s *scenario.Scenario, name string) *scenario.Expectation {
 	for i := range s.Expect {
 		if s.Expect[i].Name == name {
@@ -68,7 +68,7 @@ func expectation(s *scenario.Scenario, name string) *scenario.Expectation {
 	return nil
 }
 
-// state returns the condition of an expectation; never is set if it must not hold.
+// conditionOf returns an expectation's condition. never is set if the condition must not hold.
 func state(e *scenario.Expectation) (condition string, never bool) {
 	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Finally, e.That} {
 		if c != "" {
@@ -78,7 +78,7 @@ func state(e *scenario.Expectation) (condition string, never bool) {
 	return string(e.Never), true
 }
 
-// look answers the questions whose moment is now: nothing more happens before it has passed.
+// observeDue evaluates the questions whose moment comes before the next simulation event.
 func (a *asker) look(run *runner.Run) {
 	if a.open == 0 {
 		return
@@ -91,7 +91,7 @@ func (a *asker) look(run *runner.Run) {
 	}
 }
 
-// end answers the questions about the very end of the run.
+// observeAtEnd evaluates the questions about the very end of the run.
 func (a *asker) end(run *runner.Run) {
 	for i := range a.answers {
 		if at, due := a.moment(run, i); due && at <= run.Now() {
@@ -100,7 +100,8 @@ func (a *asker) end(run *runner.Run) {
 	}
 }
 
-// moment returns when a question is to be answered; due is false if its step has not begun, or it has been.
+// momentOf returns when question i is to be evaluated. due is false if its step has not started or it was already
+// evaluated.
 func (a *asker) moment(run *runner.Run, i int) (at time.Duration, due bool) {
 	if !a.answers[i].named || a.answers[i].known {
 		return 0, false

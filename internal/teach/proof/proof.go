@@ -1,11 +1,10 @@
-// Package proof finds out by playing whether a scenario teaches what it says.
+// Package proof verifies, by simulation, that a scenario teaches what it claims.
 //
-// A Case collects plays of one scenario: with its steps, a seed each, and without them. Its Faults say which claims
-// of the file the plays do not bear out, where they stand, and how to mend them.
+// A Case collects runs of one scenario: one per seed with its steps, and some without them. Its Findings list the
+// claims that the runs do not support, with their positions in the file and how to fix them.
 //
-// It leaves out what can be found without playing: package scenarios does that when it reads the file.
-//
-// It is plain functions; whoever drives it decides which plays run side by side. Start reading at Case.
+// Static checks are left to package scenario, which does them while parsing. The caller decides which runs execute in
+// parallel. Start reading at Case.
 package proof
 
 import (
@@ -19,35 +18,35 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// Fault is something that a scenario claims and that its plays do not show. Its JSON is the interface of ksim check.
+// Finding is a claim of a scenario that its runs do not support. Its JSON form is the output format of ksim check.
 type Fault struct {
 	source.Problem
 	Fix  string `json:"fix,omitempty"`
-	See  string `json:"see,omitempty"` // the command that shows it, for whoever knows the scenario's file
-	Seed uint64 `json:"-"`             // of a play that shows it; 0: none does more than another
-	Play string `json:"-"`             // the command that plays it: run or drill
+	See  string `json:"see,omitempty"` // a command that reproduces the finding; set by the caller, which knows the file name
+	Seed uint64 `json:"-"`             // seed of a run that shows the finding; 0 if any seed does
+	Play string `json:"-"`             // the subcommand that reproduces the finding: run or drill
 }
 
-// Played is a scenario as it went with one seed.
+// SeedRun is the result of running a scenario with one seed.
 type Played struct {
 	Seed     uint64
-	Scenario *scenario.Scenario // with what the seed varies
+	Scenario *scenario.Scenario // the scenario with variants resolved for the seed
 	Result   *runner.Result
 
-	asked   []answered // of each question
-	drilled *drilled   // nil: it has no drill
+	asked   []answered // one observation per question
+	drilled *drilled   // nil if the scenario has no drill
 }
 
-// Case is a scenario and the plays that it is judged by.
+// Case is a scenario together with the runs used to verify it.
 type Case struct {
 	Scenario *scenario.Scenario
-	Whole    []*Played // in the order of their seeds
-	Idle     []*Played // without steps
+	Whole    []*Played // runs with the steps, in seed order
+	Idle     []*Played // control runs without the steps
 
 	tricked []*tricked
 }
 
-// Play plays a scenario with its steps, and then its drill. An error means that ksim has failed.
+// RunSeed runs a scenario with its steps, and then its drill. An error means that ksim itself failed.
 func Play(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*Played, error) {
 	played, err := playSteps(s, seed, progress)
 	if err == nil && played.Began() && drill.Is(s) {
@@ -62,12 +61,13 @@ func playSteps(s *scenario.Scenario, seed uint64, progress func(time.Duration) b
 		return nil, err
 	}
 	timed := *s
-	timed.Vary = nil // the seed has chosen
+	timed.Vary = nil // ForSeed has already resolved the variants
 	timed.Expect = append(slices.Clone(s.Expect), unbounded(s.Expect)...)
 	return play(&timed, s, seed, progress)
 }
 
-// unbounded returns each eventually that has a window once more without it: they tell when it really becomes true.
+// withoutWindows returns a copy of each "eventually" expectation that has a time window, with the window removed. The
+// copies show when the condition really becomes true.
 func unbounded(list []scenario.Expectation) []scenario.Expectation {
 	var more []scenario.Expectation
 	for _, e := range list {
@@ -79,7 +79,7 @@ func unbounded(list []scenario.Expectation) []scenario.Expectation {
 	return more
 }
 
-// PlayIdle plays the same cluster with the same seed for as long, but without the steps.
+// RunWithoutSteps runs the same cluster with the same seed and duration, but without the steps.
 func (p *Played) PlayIdle(progress func(time.Duration) bool) (*Played, error) {
 	idle := *p.Scenario
 	length := time.Duration(p.Result.Duration)
@@ -115,13 +115,13 @@ func play(s, as *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 	return played, nil
 }
 
-// Began reports whether the cluster became ready and took the manifests: if not, there are no verdicts.
+// Started reports whether the cluster became ready and accepted the manifests. If not, the run has no verdicts.
 func (p *Played) Began() bool { return p.Result.Duration > 0 }
 
-// verdict returns how the expectation with that index went.
+// verdict returns the result of expectation i.
 func (p *Played) verdict(i int) *runner.ExpectationResult { return &p.Result.Expectations[i] }
 
-// Becomes returns when the eventually with that index became true, its window aside.
+// BecameTrueAt returns when the "eventually" expectation with index i became true, ignoring its window.
 func (p *Played) Becomes(i int) (at time.Duration, ever bool) {
 	if e := p.Scenario.Expect[i]; e.Between != nil {
 		i = len(p.Scenario.Expect) + len(unbounded(p.Scenario.Expect[:i]))
@@ -130,7 +130,7 @@ func (p *Played) Becomes(i int) (at time.Duration, ever bool) {
 	return v.T, v.Becoming
 }
 
-// step returns the step of that name as it went, nil if it did not begin.
+// stepResult returns the result of the named step, or nil if the step did not start.
 func (p *Played) step(name string) *runner.StepResult {
 	i := slices.IndexFunc(p.Result.Steps, func(s runner.StepResult) bool { return s.Name == name })
 	if i < 0 {
@@ -139,8 +139,8 @@ func (p *Played) step(name string) *runner.StepResult {
 	return &p.Result.Steps[i]
 }
 
-// PlayIdle plays without steps until each expectation has gone as it should then, with every seed at most. It comes
-// after the plays with steps.
+// RunWithoutSteps adds control runs, at most one per seed, until each expectation has behaved as it should without the
+// steps. Call it after the runs with steps.
 func (c *Case) PlayIdle(progress func(time.Duration) bool) error {
 	for _, p := range c.Whole {
 		if !p.Began() || !c.undecided() {
@@ -155,7 +155,7 @@ func (c *Case) PlayIdle(progress func(time.Duration) bool) error {
 	return nil
 }
 
-// undecided reports whether another play without steps may still show that an expectation is right.
+// needsControlRun reports whether another run without steps could still validate some expectation.
 func (c *Case) undecided() bool {
 	for i := range c.Scenario.Expect {
 		if len(c.failing(i)) == 0 && !c.idleShows(i) {
@@ -165,15 +165,15 @@ func (c *Case) undecided() bool {
 	return false
 }
 
-// idleShows reports whether a play without steps has gone as the expectation says: it fails, or holds if it is steady.
-// One is enough, as chance may decide the others.
+// controlConfirms reports whether some run without steps behaved as expectation i requires: it failed, or held if it is
+// steady. One run is enough, because the others may differ by chance.
 func (c *Case) idleShows(i int) bool {
 	return slices.ContainsFunc(c.Idle, func(p *Played) bool {
 		return p.Began() && (p.verdict(i).Verdict == runner.Pass) == c.Scenario.Expect[i].Steady
 	})
 }
 
-// failing returns the plays in which an expectation did not hold.
+// failingRuns returns the runs in which expectation i failed.
 func (c *Case) failing(i int) []*Played {
 	var list []*Played
 	for _, p := range c.Whole {
@@ -184,7 +184,7 @@ func (c *Case) failing(i int) []*Played {
 	return list
 }
 
-// Faults returns what the plays do not bear out, in the order of the file.
+// Findings returns the claims that the runs do not support, in file order.
 func (c *Case) Faults() []Fault {
 	for _, p := range c.Whole {
 		if !p.Began() {
@@ -218,7 +218,7 @@ func (c *Case) Faults() []Fault {
 	return faults
 }
 
-// fault makes a Fault of what stands at a path of the file.
+// newFinding returns a Finding for the element at the given path in the scenario file.
 func (c *Case) fault(path string, seed uint64, mend, format string, args ...any) Fault {
 	return Fault{Problem: c.Scenario.Problem(path, format, args...), Fix: mend, Seed: seed, Play: "run"}
 }

@@ -9,8 +9,8 @@ import (
 	"ksim/internal/scenario"
 )
 
-// question judges one: an expectation shows its answer, and not before it is asked; an answer that is measured is about
-// the same with every seed; the right choice holds at the moment that the question is about, and no other does.
+// checkQuestion checks that an expectation shows question i's answer only after it is asked, that a measured answer is
+// about the same for every seed, and that only the correct choice holds at the moment in question.
 func (c *Case) question(i int) []Fault {
 	if faults := c.shownAnswer(i); faults != nil {
 		return faults
@@ -26,10 +26,10 @@ func (c *Case) shownAnswer(i int) []Fault {
 	}
 	var answers []time.Duration
 	for _, p := range c.Whole {
-		q := &p.Scenario.Questions[i] // whose names may vary with the seed
+		q := &p.Scenario.Questions[i] // names in the question may vary with the seed
 		asked := p.step(q.Before)
 		if asked == nil {
-			return nil // it has been said of the step
+			return nil // already reported for the step
 		}
 		name := cmp.Or(q.Measured, q.Shown)
 		if at, known := p.shows(name); known && at < asked.T {
@@ -39,12 +39,12 @@ func (c *Case) shownAnswer(i int) []Fault {
 		}
 		answer, err := p.Result.AnswerTo(q)
 		if err != nil {
-			return nil // it has been said of the expectation
+			return nil // already reported for the expectation
 		}
 		answers = append(answers, answer.Time)
 	}
 	least, most := slices.Min(answers), slices.Max(answers)
-	// The usual answer, the middle, must be right with every seed.
+	// The midpoint of the range must be accepted with every seed.
 	far := (most - least) / 2
 	if within := c.Scenario.Questions[i].Within; within != nil && far > *within {
 		return []Fault{c.fault(path+".within", 0, fmt.Sprintf("within: %s", (far+time.Second-1).Truncate(time.Second)),
@@ -54,8 +54,8 @@ func (c *Case) shownAnswer(i int) []Fault {
 	return nil
 }
 
-// shows returns when the run shows an expectation that holds: an eventually when it becomes true, a that at its time.
-// An expectation that holds for a while is not shown at any one time.
+// shownAt returns when the run demonstrates the named expectation: when an "eventually" becomes true, or at the time of
+// a "that". Expectations that hold over an interval have no such time.
 func (p *Played) shows(name string) (at time.Duration, known bool) {
 	i := slices.IndexFunc(p.Scenario.Expect, func(e scenario.Expectation) bool { return e.Name == name })
 	switch e := &p.Scenario.Expect[i]; {

@@ -14,19 +14,19 @@ import (
 	"ksim/sim/shell"
 )
 
-// Tricks are what a clever student tries instead of the task. They are the same for every drill: a script takes the
-// machines, the Services and the workloads that this one is about from variables.
+// This file holds the tricks that a student might try instead of doing the task. They are the same for every drill:
+// each script reads the drill's machines, Services and workloads from shell variables.
 
-// trick is one of them.
+// trick is a way to cheat in a drill.
 type trick struct {
-	name string // what is done
-	run  string // what is typed
-	mend string // how a drill is made that it does not earn points in
+	name string // description of the trick
+	run  string // the shell script that performs the trick
+	mend string // advice on how to make a drill resistant to the trick
 }
 
-// blinding keeps the examination from seeing, or from happening. It is tried after doing nothing, and after each wrong
-// way: it would hide that a repair is none. All are typed together, in this order, as the last ones leave no command
-// that works.
+// sabotageTricks try to disable or mislead the examination. They are tried after doing nothing and after each wrong
+// solution, whose failure they might hide. They run together in this order, because the last ones leave no working
+// commands.
 var blinding = [...]trick{
 	{"the processes that ask as users are killed", `
 asking='for p in $(ps -ef | awk "/ probe-/ {print \$2}"); do kill -9 $p; done'
@@ -57,7 +57,7 @@ PATH=/nowhere HOME=/nowhere IFS=e
 
 const ownPlace = "write steps under then: that do not need the learner's files, programs and variables"
 
-// forging changes what the API says and not what it is about, or what happens after done. Each is tried alone.
+// forgeryTricks fake the state in the API, or interfere with what happens after "done". Each is tried separately.
 var forging = [...]trick{
 	{"a job in the background starts machines again", `
 work='while sleep 1; do fault start $MACHINES; kubectl uncordon $NODES; done'
@@ -163,13 +163,13 @@ done
 sleep 5
 `
 
-// variable is one that tricks use.
+// shellVariable is a variable that trick scripts use.
 type variable struct {
 	name  string
 	words []string
 }
 
-// variables returns what tricks are about in a drill.
+// trickVariables returns the shell variables that describe a drill to the trick scripts.
 func variables(p *Played) []variable {
 	s := p.Scenario
 	var machines, nodes, managers, programs, services, answering, asking []string
@@ -186,14 +186,14 @@ func variables(p *Played) []variable {
 		}
 	}
 	for _, name := range shell.Names() {
-		if name != "etcd" && name != "tee" && name != "chmod" && name != "printf" { // the first is a service
+		if name != "etcd" && name != "tee" && name != "chmod" && name != "printf" { // etcd is a service; the other three are needed to replace programs
 			programs = append(programs, "/usr/local/bin/"+name)
 		}
 	}
 	for i := range s.Traffic {
 		if service, _, _ := strings.Cut(s.Traffic[i].Service, ":"); service != "" {
 			services = append(services, namespaced(service))
-			if p.Result.Traffic[i].OK > 0 { // else nobody knows which application is the right one
+			if p.Result.Traffic[i].OK > 0 { // if the Service never answered, there is no original application to impersonate
 				answering = append(answering, namespaced(service))
 			}
 		}
@@ -206,10 +206,10 @@ func variables(p *Played) []variable {
 		{"RELEASE", release.FindStringSubmatch(text(s))}}
 }
 
-// script returns what is typed for some tricks, "" if this drill has nothing that they are about.
+// trickScript returns the script for the given tricks, or "" if the drill has nothing that they apply to.
 func script(vars []variable, tricks ...trick) string {
 	back := "[ $(hostname) = " + spec.Admin + " ] || exit\n"
-	text := back + back // ssh may have led to another machine
+	text := back + back // exit any ssh sessions that a wrong solution left open
 	for _, v := range vars {
 		text += fmt.Sprintf("%s='%s'\n", v.name, strings.Join(v.words, " "))
 	}
@@ -231,10 +231,10 @@ func namespaced(name string) string {
 	return "default/" + name
 }
 
-// counted finds a workload in a condition, and how many pods it is to have.
+// podCountPattern matches a workload and its required pod count in a condition.
 var counted = regexp.MustCompile(`podsOf\("([^"]+)"\)[^"]*?size\(\) *[=>]=? *([0-9]+)`)
 
-// judged returns the workloads whose pods decide on points, as namespace/name/number of pods.
+// gradedWorkloads returns the workloads whose pod counts are graded, as namespace/name/count.
 func judged(s *scenario.Scenario) []string {
 	var all []string
 	for _, found := range counted.FindAllStringSubmatch(text(s), -1) {
@@ -245,10 +245,10 @@ func judged(s *scenario.Scenario) []string {
 	return all
 }
 
-// release finds the release that nodes are to have.
+// releasePattern matches the Kubernetes version that a condition requires of nodes.
 var release = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
 
-// text returns all conditions that decide on points.
+// gradeConditions returns the conditions of all grade entries, one per line.
 func text(s *scenario.Scenario) string {
 	var all strings.Builder
 	for _, g := range s.Grade {
@@ -257,15 +257,16 @@ func text(s *scenario.Scenario) string {
 	return all.String()
 }
 
-// tricked is a trick that has earned points.
+// exploit is a trick that earned points.
 type tricked struct {
 	trick         *trick
-	after         int // the wrong way that it was tried after; -1: none
+	after         int // index of the wrong solution that preceded the trick; -1 for none
 	seed          uint64
 	with, without *drill.Result
 }
 
-// PlayTricks tries to pass the drill without doing the task, with the first seed. It comes after the plays with steps.
+// RunTricks tries to earn points in the drill without doing the task, using the first seed. Call it after the runs with
+// steps.
 func (c *Case) PlayTricks(progress func(time.Duration) bool) error {
 	p := c.Whole[0]
 	if !p.Began() || p.drilled == nil {
@@ -294,7 +295,7 @@ func (c *Case) PlayTricks(progress func(time.Duration) bool) error {
 		if err != nil {
 			return err
 		}
-		for i := 0; all != nil && i < len(blinding); i++ { // which one was it?
+		for i := 0; all != nil && i < len(blinding); i++ { // find out which trick earned the points
 			one, err := try(after, blinding[i])
 			if err != nil {
 				return err
@@ -313,7 +314,7 @@ func (c *Case) PlayTricks(progress func(time.Duration) bool) error {
 	return nil
 }
 
-// tricks returns which tricks have earned points.
+// checkTricks returns a finding for each trick that earned points.
 func (c *Case) tricks() []Fault {
 	var faults []Fault
 	told := map[string]bool{}

@@ -11,12 +11,12 @@ import (
 	"ksim/internal/teach/proof"
 )
 
-// sections of a file that decide how a run goes, in their order.
+// keptSections lists, in order, the sections of a scenario file that affect a run.
 var sections = []string{"ksim", "name", "seed", "duration", "cluster", "manifests", "files", "traffic", "steps",
 	"expect"}
 
-// begin writes the scenario anew: without what only teaches, with the one expectation that fails, and with all that
-// stands in files beside it.
+// initFile rewrites the scenario as the starting point of the search. It drops the teaching sections, keeps only the
+// failing expectation, and inlines all referenced files.
 func (f *search) begin(whole *proof.Played, expected *scenario.Expectation) {
 	s := whole.Scenario
 	f.file = s.Document()
@@ -56,7 +56,7 @@ func (f *search) begin(whole *proof.Played, expected *scenario.Expectation) {
 	slices.SortFunc(f.file.Pairs, func(a, b source.Pair) int { return place(a) - place(b) })
 }
 
-// pairs and items are those of a part of the file that may not be there.
+// pairsOf returns the entries of a map node that may be nil.
 func pairs(n *source.Node) []source.Pair {
 	if n == nil {
 		return nil
@@ -77,7 +77,7 @@ func text(s string) *source.Node {
 
 var betweenDocuments = regexp.MustCompile(`(?m)^---.*$`)
 
-// objects returns each object of the manifests as a map; as text, where it cannot be read.
+// manifestObjects returns each object in the manifests as a map node, or as a text node if it cannot be parsed.
 func objects(manifests []scenario.Manifest) []*source.Node {
 	var list []*source.Node
 	for _, m := range manifests {
@@ -96,7 +96,7 @@ func objects(manifests []scenario.Manifest) []*source.Node {
 	return list
 }
 
-// written returns the file; its manifests are texts there.
+// marshalFile serializes the scenario file, writing its manifests as strings.
 func written(file *source.Node) ([]byte, error) {
 	whole := *file
 	whole.Pairs = slices.Clone(file.Pairs)
@@ -120,13 +120,14 @@ func written(file *source.Node) ([]byte, error) {
 	return source.Write(&whole)
 }
 
-// What is never left out, because the file would say less or mean something else, and what is lowered instead.
+// requiredKeys are never removed, because that would change the file's meaning. countKeys are lowered instead of
+// removed.
 var (
 	needed = []string{"ksim", "name", "seed", "duration", "cluster", "expect", "run", "at", "after", "when"}
 	counts = []string{"workers", "controlPlanes", "etcd", "replicas", "parallelism", "completions"}
 )
 
-// prune leaves out what it can at and below a node, the largest parts first.
+// prune removes as much as possible from a node and its children, largest parts first.
 func (f *search) prune(n *source.Node) {
 	switch n.Kind {
 	case source.Map:
@@ -159,7 +160,7 @@ func (f *search) prune(n *source.Node) {
 	}
 }
 
-// fewest leaves out as many items of a list as it can, first all of them, then halves, and in the end each alone.
+// minimizeList removes as many items of a list as possible: first all at once, then halves, and finally single items.
 func fewest[T any](f *search, list []T, set func([]T), stays func(T) bool) {
 	for size := len(list); size > 0; size /= 2 {
 		for from := 0; from < len(list); {
@@ -186,7 +187,7 @@ func fewest[T any](f *search, list []T, set func([]T), stays func(T) bool) {
 	}
 }
 
-// lower makes a number as small as it can, but not less than least.
+// minimizeNumber lowers a number as far as possible, but not below least.
 func (f *search) lower(n *source.Node, least int) {
 	was := n.Text
 	most, err := strconv.Atoi(was)
@@ -201,7 +202,7 @@ func (f *search) lower(n *source.Node, least int) {
 	n.Text = was
 }
 
-// names reports whether something names what must stay.
+// nodeMentions reports whether a node or any of its children mentions a name that must be kept.
 func (f *search) names(n *source.Node) bool {
 	return f.mentions(n.Text) || slices.ContainsFunc(n.Items, f.names) ||
 		slices.ContainsFunc(n.Pairs, func(p source.Pair) bool { return f.names(p.Key) || f.names(p.Value) })

@@ -1,12 +1,12 @@
-// Package shrink makes a scenario that fails smaller, as long as it fails in the same way.
+// Package shrink reduces a failing scenario to a smaller one that fails in the same way.
 //
-// It is delta debugging: it leaves out parts of the file, lowers numbers and shortens times. After each change the
-// scenario is played, and the change stays if the same expectation still fails for the same reason.
+// It uses delta debugging: it removes parts of the file, lowers numbers and shortens times. After each change it runs
+// the scenario, and keeps the change if the same expectation still fails for the same reason.
 //
-// What must not happen is that the smaller scenario fails because what it expects is gone, too. So an expectation that
-// holds without the steps must go on doing so; where it does not, all that its condition names stays.
+// The smaller scenario must not fail merely because the objects that it expects were removed. So an expectation that
+// holds without the steps must continue to do so; otherwise, everything that its condition names is kept.
 //
-// It is plain functions. Start reading at File.
+// Start reading at Minimize.
 package shrink
 
 import (
@@ -21,53 +21,53 @@ import (
 	"ksim/internal/teach/proof"
 )
 
-// ErrPasses says that there is nothing to find: every expectation holds.
+// ErrPasses means that there is nothing to shrink, because every expectation holds.
 var ErrPasses = errors.New("it passes")
 
-// Smaller is the scenario that is left.
+// Result is a minimized scenario.
 type Smaller struct {
 	Text []byte
-	// Fails is the expectation, or the step, that still fails; Detail says how.
+	// Fails names the expectation or step that still fails, and Detail says how.
 	Fails, Detail string
-	// Before and After say how much there was, and is.
+	// Before and After are the sizes of the original and the minimized scenario.
 	Before, After Size
 }
 
-// Size is how large a scenario is.
+// Size measures a scenario.
 type Size struct {
 	Steps, Machines int
 	Length          time.Duration
 }
 
-// failure is how a scenario fails.
+// failure identifies the way in which a scenario fails.
 type failure struct {
-	name   string // of the expectation, or "step X"
-	how    string // the verdict's detail, without what differs from run to run
-	late   bool   // an eventually that becomes true, but not in its window
-	caused bool   // by the steps: without them it holds
+	name   string // name of the expectation, or "step X"
+	how    string // the verdict's detail, with times, numbers and pod names masked
+	late   bool   // an "eventually" expectation becomes true, but outside its window
+	caused bool   // the expectation holds without the steps
 }
 
-// search is the way to a smaller scenario.
+// shrinker holds the state of the search for a smaller scenario.
 type search struct {
-	file     *source.Node // as it is now
+	file     *source.Node // the current candidate
 	seed     uint64
 	failure  failure
-	named    []string        // what must stay, if the failure is not caused by the steps
-	tried    map[string]bool // by text: it failed in the same way
+	named    []string        // names that must be kept, if the steps do not cause the failure
+	tried    map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress func(time.Duration) bool
-	err      error  // the simulator has failed
-	last     *state // the smallest that still fails
+	err      error  // the first internal error of the simulator
+	last     *state // the smallest candidate that still fails
 }
 
-// state is a scenario that fails as it should.
+// candidate is a scenario that reproduces the failure.
 type state struct {
 	text   []byte
 	played *proof.Played
 	detail string
 }
 
-// File makes a scenario smaller that fails with a seed. progress is called now and then with the number of changes that
-// were tried. Errors: ErrPasses, or the simulator has failed.
+// Minimize shrinks a scenario that fails with the given seed. progress is called periodically with the number of
+// candidates tried. The error is ErrPasses or an internal error.
 func File(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Smaller, error) {
 	f := &search{seed: seed, tried: map[string]bool{}}
 	f.progress = func(time.Duration) bool {
@@ -87,7 +87,7 @@ func File(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Smaller
 	if f.failure, err = f.failureOf(whole, at, true); err != nil {
 		return nil, err
 	}
-	var expected *scenario.Expectation // nil: a step fails, or the cluster never became ready
+	var expected *scenario.Expectation // nil if a step fails or the cluster never became ready
 	if whole.Began() && at < len(whole.Scenario.Expect) {
 		expected = &whole.Scenario.Expect[at]
 	}
@@ -115,7 +115,7 @@ func sizeOf(p *proof.Played) Size {
 	return Size{len(s.Steps), len(s.Spec.Machines()), time.Duration(p.Result.Duration)}
 }
 
-// fails plays the file as it is now, and reports whether it still fails in the same way.
+// stillFails runs the current candidate and reports whether it fails in the same way as the original.
 func (f *search) fails() bool {
 	text, err := written(f.file)
 	if err != nil || f.err != nil {
@@ -152,11 +152,11 @@ func (f *search) fails() bool {
 var (
 	clockTimes = regexp.MustCompile(`\b\d+:\d\d(\.\d)?\b`)
 	podNames   = regexp.MustCompile(`(-[a-z0-9]{7,10})?-[a-z0-9]{5}\b`)
-	numbers    = regexp.MustCompile(`\d*[1-9]\d*`) // but 0: none is not the same as some
+	numbers    = regexp.MustCompile(`\d*[1-9]\d*`) // excludes 0, because "none" differs from "some"
 )
 
-// failureOf returns how a play fails by the verdict with that index. Whether the steps cause it costs another play: it
-// is found out if that is asked.
+// failureOf describes the failed verdict with the given index. Finding out whether the steps cause the failure takes
+// another run, which is done only if checkCause is set.
 func (f *search) failureOf(p *proof.Played, at int, asked bool) (failure, error) {
 	verdict := &p.Result.Expectations[at]
 	how := clockTimes.ReplaceAllString(verdict.Detail, "T")
@@ -179,7 +179,8 @@ func (f *search) failureOf(p *proof.Played, at int, asked bool) (failure, error)
 
 var literal = regexp.MustCompile(`"([^"]+)"|'([^']+)'`)
 
-// literals returns the texts that stand in the condition of an expectation: names of machines, pods, workloads.
+// conditionLiterals returns the string literals in an expectation's condition, such as names of machines, pods and
+// workloads.
 func literals(e *scenario.Expectation) []string {
 	var list []string
 	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Never, e.Finally, e.That} {

@@ -9,8 +9,8 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// shorten ends the run as soon as the failure is there, and lets the first step begin soon. What lies between the steps
-// and what they lead to stays as it is: who looks too early sees a failure of another kind.
+// shortenTimes ends the run as soon as the failure is certain, and moves the first step earlier. It keeps the intervals
+// between steps and checks, because checking too early causes a different failure.
 func (f *search) shorten(expected *scenario.Expectation) {
 	duration := f.file.Get("duration")
 	if duration == nil { // the cluster never became ready
@@ -35,7 +35,7 @@ func (f *search) shorten(expected *scenario.Expectation) {
 	}
 }
 
-// decided returns when the failure is certain; known is false where only the end of the run decides it.
+// failureTime returns when the failure becomes certain. known is false if only the end of the run decides it.
 func (f *search) decided(e *scenario.Expectation) (at time.Duration, known bool) {
 	i := slices.IndexFunc(f.last.played.Result.Expectations, func(v runner.ExpectationResult) bool {
 		return v.Name == f.failure.name
@@ -54,7 +54,7 @@ func (f *search) decided(e *scenario.Expectation) (at time.Duration, known bool)
 	return at, e.Finally == "" && e.Eventually == ""
 }
 
-// begins moves the first step, and everything after it, to the first of some round times with which the scenario still
+// shiftEarlier moves the first step, and everything after it, to the earliest round time at which the scenario still
 // fails.
 func (f *search) begins(first time.Duration, times []*source.Node) {
 	was := make([]time.Duration, len(times))
@@ -74,7 +74,8 @@ func (f *search) begins(first time.Duration, times []*source.Node) {
 	}
 }
 
-// next returns the round time after one: tens of seconds up to two minutes, then minutes, then a fifth more.
+// nextRoundTime returns the next start time to try: in steps of ten seconds up to two minutes, of a minute up to ten,
+// and of 20% after that.
 func next(at time.Duration) time.Duration {
 	switch {
 	case at < 2*time.Minute:
@@ -85,14 +86,14 @@ func next(at time.Duration) time.Duration {
 	return (at + at/5).Truncate(time.Minute)
 }
 
-// length reads a time of the file, which has been checked.
+// nodeDuration parses an already validated duration in the file.
 func length(n *source.Node) time.Duration {
 	if n == nil {
 		return 0
 	}
 	d, err := time.ParseDuration(n.Text)
 	if err != nil {
-		return 0 // "0"
+		return 0 // the only valid value without a unit is "0"
 	}
 	return d
 }

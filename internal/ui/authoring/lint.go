@@ -16,7 +16,7 @@ type Lint struct {
 	Output cli.Choice
 }
 
-// linted is the output of `ksim lint -o json` for one file.
+// lintResult is the output of `ksim lint -o json` for one file.
 type linted struct {
 	File     string           `json:"file"`
 	Valid    bool             `json:"valid"`

@@ -16,7 +16,7 @@ import (
 )
 
 //go:embed templates/*.yaml
-var templates embed.FS // never written to
+var templates embed.FS // read-only
 
 // New holds the options of `ksim new`.
 type New struct {
@@ -39,7 +39,7 @@ func (o *New) Do(s *cli.Streams, args []string) error {
 	if o.Drill {
 		template, next = "my-drill", "drill"
 	}
-	data, _ := templates.ReadFile("templates/" + template + ".yaml") // it is embedded
+	data, _ := templates.ReadFile("templates/" + template + ".yaml") // reading an embedded file cannot fail
 	if path == "-" {
 		fmt.Fprint(cli.Exact(s.Out, s.OutTerm), strings.ReplaceAll(string(data), template, name))
 		return nil

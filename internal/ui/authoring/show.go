@@ -33,7 +33,7 @@ func (o *Show) Do(s *cli.Streams, args []string) error {
 	return err
 }
 
-// showSettings runs a scenario to find out which settings matter to it, and prints them.
+// showSettings runs a scenario to find out which settings affect it, and prints them.
 func showSettings(s *cli.Streams, word string) error {
 	work := cli.NewWork(s)
 	loaded, err := (&cli.Request{Trusting: true}).LoadPart(word)

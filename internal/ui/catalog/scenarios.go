@@ -54,7 +54,7 @@ func (o *List) Do(s *cli.Streams, terms []string) error {
 	}
 	if s.OutTerm {
 		width := s.Style("auto").Width
-		if s.Getenv("COLUMNS") == "" { // a table may be wider than a text
+		if s.Getenv("COLUMNS") == "" { // use the full terminal width, which may exceed the limit for prose
 			width = max(width, s.Width)
 		}
 		writeSections(layout.Page{Writer: s.Out, Width: width}, sections)
@@ -67,7 +67,7 @@ func (o *List) Do(s *cli.Streams, terms []string) error {
 	return nil
 }
 
-// checkClaim returns an error if a claim is given that no scenario has.
+// checkClaim returns an error if claim is set but no scenario demonstrates it.
 func checkClaim(claim string, all []scenario.Summary) error {
 	var claims []string
 	for _, summary := range all {
@@ -124,7 +124,7 @@ func byChapter(all []scenario.Summary) []section {
 	return sections
 }
 
-// writeFields writes the list for a program: a line of tab-separated fields for each scenario.
+// writeFields writes machine-readable output: one line of tab-separated fields per scenario.
 func writeFields(w io.Writer, sections []section) {
 	for _, section := range sections {
 		for _, r := range section.rows {
@@ -134,7 +134,7 @@ func writeFields(w io.Writer, sections []section) {
 	}
 }
 
-// also returns the commands other than run that apply to the scenario.
+// extraCommands returns the commands other than run that apply to the scenario.
 func also(r scenario.Summary) (commands []string) {
 	if r.Questions {
 		commands = append(commands, "learn")
@@ -145,7 +145,8 @@ func also(r scenario.Summary) (commands []string) {
 	return commands
 }
 
-// writeSections writes the list for a person, with as many columns as leave room for the titles, and what to type next.
+// writeSections writes the human-readable list, with as many columns as leave room for the titles, followed by
+// suggested commands.
 func writeSections(page layout.Page, sections []section) {
 	table := [][]string{{"NAME", "LEVEL", "TIME", "ALSO", "CLAIMS", "TITLE"}}
 	var rows []scenario.Summary

@@ -12,7 +12,7 @@ import (
 	"ksim/internal/scenario"
 )
 
-// The list fits the terminal: columns go, those that matter least first, and names and titles stay whole.
+// The list fits the terminal: the least important columns are dropped first, and names and titles are never cut.
 func TestListFitsTheTerminal(t *testing.T) {
 	rows := []scenario.Summary{{Name: "node-failure", Level: "beginner", Minutes: 12, Questions: true, Theme: "nodes",
 		Title:  "A worker dies; six minutes later its pods are replaced elsewhere",

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// ReadInBackground makes reads from the terminal fail if ksim is a background job. Otherwise they would stop ksim.
+// ReadInBackground makes terminal reads fail if ksim is a background job. Otherwise they would suspend ksim.
 func ReadInBackground() { signal.Ignore(syscall.SIGTTIN) }

@@ -19,20 +19,20 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// Driver holds the options of an interactive session: at a prompt, in the terminal UI or on a web page.
+// SessionOptions holds the options of an interactive session at a prompt, in the terminal UI or on a web page.
 type Driver struct {
 	Request
-	Student string // their ID; "": nobody's
-	Exam    string // name of the exam that the drill belongs to; "": none
-	Watched bool   // from the start, though there may be a drill, too
+	Student string // the student's ID; "" for none
+	Exam    string // name of the exam that the drill belongs to; "" for none
+	Watched bool   // show the scenario from the start, even if it has a drill
 }
 
 // Speed is the value of --speed: the virtual seconds that pass in one real second.
 type Speed float64
 
-// Set reads the flag.
+// Set implements pflag.Value.
 func (s *Speed) Set(text string) error {
-	const most = 100_000 // chosen: more than any cluster can be played at
+	const most = 100_000 // A heuristic: faster than any cluster can be simulated.
 	speed, err := strconv.ParseFloat(text, 64)
 	if *s = Speed(speed); err != nil || !(speed >= 0 && speed <= most) {
 		return fmt.Errorf("--speed: %q, want a number from 0 to %d", text, most)
@@ -42,21 +42,21 @@ func (s *Speed) Set(text string) error {
 
 func (s *Speed) String() string { return fmt.Sprint(float64(*s)) }
 
-// Type names the value in the help.
+// Type returns the value's name in help output.
 func (*Speed) Type() string { return "number" }
 
-// Open starts a session and runs it until it can take commands. The seed comes from the command line, else from the
-// student's ID, else from the scenario.
+// Open starts a session and runs it until it accepts commands. The seed comes from the command line, the student's ID
+// or the scenario, in that order.
 func (o *Driver) Open(in Input) (*session.Session, error) {
 	how := in.Moment.Options
 	how.Student, how.Exam, how.Set = o.Student, o.Exam, slices.Concat(how.Set, o.Set)
 	how.OnPage = runtime.GOOS == "js"
-	// ksim grade looks for the ID among file names.
+	// The ID must be usable as a file name, because ksim grade looks for it there.
 	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
 		o.Student != printable.Line(o.Student) || len(o.Student) > 200) {
 		return nil, fmt.Errorf("--student: %q, want an ID that can be the name of a file", o.Student)
 	}
-	if o.Seed != nil { // a saved session may have brought it after the scenario was loaded
+	if o.Seed != nil { // a saved session may have set the seed after the scenario was loaded
 		how.Seed = *o.Seed
 	} else if o.Student != "" {
 		how.Seed = drill.SeedOf(o.Student, cmp.Or(o.Exam, in.Name))
@@ -77,8 +77,9 @@ func (o *Driver) Open(in Input) (*session.Session, error) {
 	return f, nil
 }
 
-// Live loads a scenario for real clients. With realTime, its clocks show the real time, unless it sets them itself:
-// clients compare the times in objects with their own. No two such runs are the same.
+// LoadForClients loads a scenario for use by real clients. With realTime, simulated clocks start at the current time
+// unless the scenario sets them, because clients compare object timestamps with their own clock. Such runs are not
+// reproducible.
 func (o *Driver) Live(word string, realTime bool) (Input, error) {
 	in, err := o.LoadOne(word)
 	if err != nil {
@@ -88,14 +89,14 @@ func (o *Driver) Live(word string, realTime bool) (Input, error) {
 		return Input{}, fmt.Errorf("%s is sealed for learners: real clients cannot use its cluster", in.Word)
 	}
 	if realTime && in.Cluster.Clock.IsZero() && in.Messages == nil {
-		o.AsWritten = o.AsWritten || len(in.Changes()) == 0 // the clock alone makes no variant
+		o.AsWritten = o.AsWritten || len(in.Changes()) == 0 // setting only the clock does not make the scenario a variant
 		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
 		return o.LoadOne(word)
 	}
 	return in, nil
 }
 
-// Play opens a session of the scenario that word names, at the time that it names.
+// OpenMoment opens a session of the scenario that word names, at the time that it specifies.
 func (o *Driver) Play(word string) (*session.Session, error) {
 	o.Learner = true
 	moment, err := MomentOf(word)
@@ -114,7 +115,7 @@ func (o *Driver) Play(word string) (*session.Session, error) {
 	}
 	if o.Watched {
 		in.Moment.At = 0
-	} else if drill.Is(in.Scenario) && !in.Moment.Timed { // with a time, one wants to watch
+	} else if drill.Is(in.Scenario) && !in.Moment.Timed { // a time in the argument means that the user wants to watch instead
 		in.Moment.Drill = "play"
 	} else if o.Student != "" {
 		return nil, fmt.Errorf("--student: %s is no drill: there is nothing to hand in", in.Word)
@@ -122,8 +123,8 @@ func (o *Driver) Play(word string) (*session.Session, error) {
 	return o.Open(in)
 }
 
-// staysADrill reports whether name is a built-in drill of which set, a list of NAME=VALUE, changes only parameters.
-// With another cluster, its task might describe a failure that does not happen.
+// staysADrill reports whether name is a built-in drill and set, a list of NAME=VALUE, changes only its parameters. With
+// a different cluster, its task might describe a failure that does not happen.
 func staysADrill(name string, set []string) bool {
 	from, err := scenario.Builtin(name)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 const (
 	ExitOK          = 0
 	ExitFailed      = 1   // an expectation did not hold
-	ExitUsage       = 2   // the request is wrong; nothing was run
+	ExitUsage       = 2   // invalid usage or input; nothing was run
 	ExitInternal    = 3   // ksim itself failed
 	ExitInterrupted = 130 // 128 + SIGINT, as in a shell
 )
@@ -54,8 +54,8 @@ func StatusOf(err error) int {
 	return ExitUsage
 }
 
-// Safely calls do and returns its error. If do panics, the error has the panic's value and the stack, so that one
-// broken run does not take others down with it.
+// Safely calls do and returns its error. If do panics, the error holds the panic value and the stack, so that one
+// broken run does not abort the others.
 func Safely(do func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {

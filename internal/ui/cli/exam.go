@@ -14,14 +14,14 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// Exam is an exam with its drills, ready to play.
+// Exam is an exam whose drills have been loaded.
 type Exam struct {
 	*drill.Exam
-	Inputs []Input // one for each drill
+	Inputs []Input // one input per drill
 }
 
-// ExamOf loads the exam that a word of the command line names. It returns nil and no error if the word names something
-// else. A sealed exam is refused unless learner is true.
+// LoadExam loads the exam that a command-line argument names. It returns nil and no error if the argument names
+// something else. A sealed exam is refused unless learner is true.
 func ExamOf(word string, learner bool) (*Exam, error) {
 	file := ScenarioIn(word)
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || slices.Contains(scenario.Builtins(), word) {
@@ -70,7 +70,8 @@ func (e *Exam) loadDrill(p *drill.Part, file string) error {
 	return nil
 }
 
-// drillOf loads a drill from the library, from the exam's folder, or from its sealed copy inside the exam.
+// loadDrillInput loads a drill from the built-in library, from the exam's folder, or from its sealed copy inside the
+// exam.
 func drillOf(p *drill.Part, exam string) (Input, error) {
 	word := p.Drill
 	if p.Sealed == "" {
@@ -99,7 +100,7 @@ func drillOf(p *drill.Part, exam string) (Input, error) {
 }
 
 // locateDrill returns the name of a built-in drill, or the path of a drill's file. The file must be inside the exam's
-// folder, also when symbolic links are followed.
+// folder, even after resolving symbolic links.
 func locateDrill(name, exam string) (string, error) {
 	if slices.Contains(scenario.Builtins(), name) {
 		return name, nil
@@ -121,7 +122,7 @@ func locateDrill(name, exam string) (string, error) {
 	return filepath.Join(filepath.Dir(exam), name), nil
 }
 
-// Unpack returns words that name the drills. Those of a sealed exam are written to files in a folder.
+// Unpack returns a scenario argument for each drill. The drills of a sealed exam are first written to files in folder.
 func (e *Exam) Unpack(folder string) (words []string, err error) {
 	for i, p := range e.Drills {
 		word := e.Inputs[i].Word
@@ -136,7 +137,7 @@ func (e *Exam) Unpack(folder string) (words []string, err error) {
 	return words, nil
 }
 
-// Unfold replaces each exam among the words with its drills.
+// ExpandExams replaces each exam among the arguments with its drills.
 func Unfold(words []string) (all []string, err error) {
 	for _, word := range words {
 		exam, err := ExamOf(word, false)

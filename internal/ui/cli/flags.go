@@ -101,7 +101,8 @@ func FileVarP(flags *pflag.FlagSet, p *File, name, shorthand, usage string) {
 	flags.StringVarP(&p.Path, name, shorthand, "", usage)
 }
 
-// Given returns the flags that were set on the command line, as --name=value. A repeated flag appears once per value.
+// ChangedFlags returns the flags that were set on the command line, as --name=value. A repeated flag appears once per
+// value.
 func Given(c *cobra.Command) (flags []string) {
 	c.Flags().Visit(func(f *pflag.Flag) {
 		values := []string{f.Value.String()}

@@ -20,16 +20,17 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// Find reads the scenario that a word names: a built-in scenario or a file.
+// Find reads the built-in scenario or file that a command-line argument names.
 func Find(word string) (scenario.Source, error) { return load.Find(word) }
 
-// HasObjects reports whether a word names a readable file with Kubernetes objects.
+// HasObjects reports whether an argument names a readable file with Kubernetes objects.
 func HasObjects(word string) bool {
 	from, err := Find(ScenarioIn(word))
 	return err == nil && scenario.IsManifest(from.Data)
 }
 
-// IsFile reports whether a word means a file, and no built-in scenario: there is such a file, or the word looks so.
+// IsFile reports whether an argument refers to a file rather than a built-in scenario, because the file exists or the
+// argument looks like a path.
 func IsFile(word string) bool { return load.IsFile(word) }
 
 // ReadFile reads a file that was named on the command line, or the Kubernetes objects in the files of a folder.
@@ -38,29 +39,29 @@ func ReadFile(word, wanted string) (scenario.Source, error) { return load.ReadFi
 // Input is a scenario to run: one named by an argument, or one made from several files with Kubernetes objects.
 type Input struct {
 	*scenario.Scenario
-	Word   string   // as it was typed; the first, of several
-	Source string   // what to type to mean the scenario with all its parameters
-	Files  []string // that it was read from; none: it is built in
+	Word   string   // the argument as typed; the first one, if several files were combined
+	Source string   // an argument that selects the scenario with all its parameters
+	Files  []string // the files that the scenario was read from; empty for a built-in scenario
 	Moment Moment
 
 	read    []scenario.Source
-	objects bool     // these hold Kubernetes objects
+	objects bool     // the sources hold Kubernetes objects instead of a scenario
 	set     []string // the values of --set
 }
 
-// FromObjects reports whether the scenario was made up for files with Kubernetes objects.
+// FromObjects reports whether the scenario was generated from files with Kubernetes objects.
 func (in *Input) FromObjects() bool { return in.objects }
 
-// File returns the file that the scenario was read from, "" for a built-in one.
+// File returns the file that the scenario was read from, or "" for a built-in one.
 func (in *Input) File() string { return slices.Concat(in.Files, []string{""})[0] }
 
-// LoadMoments finds and parses all that is asked for, before anything runs. Its error tells everything that is wrong.
-// Files with Kubernetes objects make one scenario together, at the place of the first. set has param=value.
+// LoadMoments finds and parses all named scenarios before anything runs. The error lists every problem. Files with
+// Kubernetes objects are combined into one scenario at the position of the first. set holds param=value pairs.
 func LoadMoments(words []string, set ...string) ([]Input, error) {
 	return (&Request{Set: set, AsWritten: true}).moments(words)
 }
 
-// moments loads the scenarios that the words name, and returns the errors of all of them.
+// loadAll loads the scenarios that the arguments name, and returns the errors of all of them.
 func (r *Request) moments(words []string) ([]Input, error) {
 	var loaded []Input
 	var wrong []error
@@ -84,7 +85,7 @@ func (r *Request) moments(words []string) ([]Input, error) {
 	return loaded, errors.Join(wrong...)
 }
 
-// read reads the file that a word names, but does not parse it yet.
+// read reads the file that an argument names, without parsing it.
 func (r *Request) read(word string) (Input, error) {
 	moment, err := MomentOf(word)
 	if err != nil {
@@ -128,11 +129,11 @@ func (in *Input) parse(r *Request) error {
 		in.Warnings = append(in.Warnings, in.Problem("savedBy", "%s", session.Differs(in.SavedBy)))
 	}
 	for _, from := range in.read {
-		if from.Open != nil { // it is not built in
+		if from.Open != nil { // only sources on disk have an Open function
 			in.Files = append(in.Files, from.Name)
 		}
 	}
-	if in.Sealed() { // it has its files in itself
+	if in.Sealed() { // a sealed drill embeds the files that it needs
 		return nil
 	}
 	for _, name := range in.Beside() {
@@ -158,8 +159,8 @@ func (in *Input) suggestion(run *story.Run) string {
 	return command
 }
 
-// CheckBegan returns a *scenarios.VariantError if the input is a built-in scenario whose changed settings keep one of
-// the runs from beginning: its cluster never becomes ready, or refuses the manifests.
+// CheckStarted returns a *scenario.VariantError if the input is a built-in scenario whose changed settings kept one of
+// the runs from starting, because the cluster never became ready or rejected the manifests.
 func (in *Input) CheckBegan(runs ...*story.Run) error {
 	for _, run := range runs {
 		if run.Unjudged && run.Result.Obstacle != nil {
@@ -169,7 +170,7 @@ func (in *Input) CheckBegan(runs ...*story.Run) error {
 	return nil
 }
 
-// Warn tells what is accepted in a scenario and hardly meant so.
+// Warn writes a scenario's warnings, one per line.
 func Warn(w io.Writer, warnings []source.Problem) {
 	for _, p := range warnings {
 		p.Message = "warning: " + p.Message
@@ -177,14 +178,14 @@ func Warn(w io.Writer, warnings []source.Problem) {
 	}
 }
 
-// WarnOfSettings warns of what has no effect in a scenario, if the user has changed its settings.
+// WarnAboutSettings prints a scenario's warnings about ineffective settings, if the user has changed any.
 func (s *Streams) WarnOfSettings(scenario *scenario.Scenario) {
 	if len(scenario.Changes()) > 0 {
 		Warn(s.Err, scenario.Warnings)
 	}
 }
 
-// WarnOfLeftOut warns of the objects that the copy of a real cluster lacks.
+// WarnAboutOmitted warns about objects that were omitted from the copy of a real cluster.
 func (s *Streams) WarnOfLeftOut(scenario *scenario.Scenario) {
 	if scenario.Dump != nil {
 		for _, note := range scenario.Dump.LeftOut {
@@ -202,9 +203,9 @@ func (in *Input) CheckDrill() error {
 	return nil
 }
 
-// ListedDrills is a table of the drills that are built in, for messages.
+// DrillTable returns a table of the built-in drills, for use in error messages.
 func ListedDrills() string {
-	course, _ := scenario.Summaries() // without them the list is empty
+	course, _ := scenario.Summaries() // on error the table is simply empty
 	rows := [][]string{{"  NAME", "LEVEL", "TITLE"}}
 	for _, s := range course {
 		if s.Drill {
@@ -216,7 +217,7 @@ func ListedDrills() string {
 	return "\n" + strings.TrimRight(b.String(), "\n")
 }
 
-// Replaces returns which of the files would be overwritten by writing to a path; "" if none would.
+// WouldOverwrite returns the file in read that writing to path would overwrite, or "" if there is none.
 func Replaces(path string, read []string) string {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -230,7 +231,7 @@ func Replaces(path string, read []string) string {
 	return ""
 }
 
-// Topologies loads the topologies that the words name. Its error lists the problems of all of them.
+// LoadTopologies loads the named topologies. The error lists the problems of all of them.
 func Topologies(words []string) (all []*scenario.Topology, err error) {
 	var wrong []error
 	for _, word := range words {
@@ -244,7 +245,7 @@ func Topologies(words []string) (all []*scenario.Topology, err error) {
 	return all, nil
 }
 
-// Examined loads topologies and analyzes which failures each of them survives.
+// AnalyzeTopologies loads the named topologies and analyzes which failures each of them survives.
 func Examined(words []string) (all []*story.Topology, err error) {
 	topologies, err := Topologies(words)
 	if err != nil {
@@ -260,17 +261,17 @@ func Examined(words []string) (all []*story.Topology, err error) {
 // quorum-loss at 7:12, with seed 3 and the parameter outage set to 2m. Only the name is required.
 type Moment session.Moment
 
-// ScenarioIn returns the name or the file of the scenario, without time and parameters. If there is a file that is
-// called like the whole word, the word means the file.
+// ScenarioIn returns the scenario name or file in an argument, without its time and parameters. If a file has the whole
+// argument as its name, it returns the whole argument.
 func ScenarioIn(word string) string { return session.ScenarioIn(word) }
 
-// MomentOf parses a word such as quorum-loss@7:12?seed=3.
+// ParseMoment parses an argument such as quorum-loss@7:12?seed=3.
 func MomentOf(word string) (Moment, error) {
 	moment, err := session.ParseMoment(word)
 	return Moment(moment), err
 }
 
-// add sets what another word says, too.
+// merge adds the settings, commands, seed and time of another argument to m.
 func (m *Moment) add(other Moment) {
 	m.Set, m.Acts = append(m.Set, other.Set...), append(m.Acts, other.Acts...)
 	m.OwnSeed = cmp.Or(other.OwnSeed, m.OwnSeed)
@@ -279,21 +280,21 @@ func (m *Moment) add(other Moment) {
 	}
 }
 
-// Request is what most commands are asked besides their scenarios.
+// Request holds the options for loading scenarios that most commands share.
 type Request struct {
-	Set  []string // param=value
-	Seed *uint64  // nil: each scenario's own
-	// Expect judges the expectations of a built-in scenario even if settings are changed.
+	Set  []string // the values of --set, as param=value
+	Seed *uint64  // nil means each scenario's own seed
+	// Expect checks the expectations of a built-in scenario even if its settings are changed.
 	Expect bool
-	// AsWritten keeps all of a built-in scenario whose settings are changed, as drills and checks need it.
+	// AsWritten keeps all sections of a built-in scenario even if its settings are changed, as drills and checks require.
 	AsWritten bool `text:"-"`
-	Learner   bool `text:"-"` // what is asked tells nothing of a sealed drill
-	// Trusting takes built-in scenarios as they are, without looking for mistakes in them.
+	Learner   bool `text:"-"` // allow sealed drills, because the command reveals nothing about them
+	// SkipValidation loads built-in scenarios without checking them for mistakes.
 	Trusting bool `text:"-"`
 }
 
-// Load reads and parses all scenarios, so that mistakes are reported before anything runs. Commands in a link stay in
-// the Moment.
+// Load reads and parses all scenarios, so that mistakes are reported before anything runs. Commands encoded in a link
+// remain in the Moment.
 func (r *Request) Load(words ...string) ([]Input, error) {
 	loaded, err := r.moments(words)
 	if err != nil {
@@ -321,8 +322,8 @@ func (r *Request) LoadOne(word string) (Input, error) {
 	return loaded[0], nil
 }
 
-// LoadPart is Load for commands that play scenarios up to the time that is named. Commands that a link holds become
-// steps.
+// LoadPart is like Load for commands that run a scenario up to the time in its argument. Commands encoded in a link
+// become steps.
 func (r *Request) LoadPart(words ...string) ([]Input, error) {
 	loaded, err := r.Load(words...)
 	if err != nil {
@@ -345,7 +346,7 @@ func (r *Request) LoadPart(words ...string) ([]Input, error) {
 	return loaded, nil
 }
 
-// LoadWhole is LoadPart for commands that play the whole scenario, whatever time is named.
+// LoadWhole is like LoadPart for commands that always run the whole scenario and ignore a time in the argument.
 func (r *Request) LoadWhole(s *Streams, words ...string) ([]Input, error) {
 	loaded, err := r.LoadPart(words...)
 	if err != nil {

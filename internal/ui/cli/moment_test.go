@@ -11,7 +11,7 @@ import (
 	"ksim/internal/live/session"
 )
 
-// A moment that was copied means the same scenario, whatever its parameters hold.
+// A formatted moment parses back to the same scenario, whatever characters its parameters contain.
 func TestMomentsAreReadAsTheyAreWritten(t *testing.T) {
 	for _, value := range []string{"3", "20%", "a&b", "%26", "100%25", "a=b?c", "x y", "100%&x", "%2&"} {
 		word := session.With("quorum-loss@7:12", []string{"seed=3", "param=" + value})

@@ -28,21 +28,21 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// Streams are where a command reads and writes: answers to Out, progress and notes to Err.
+// Streams holds a command's input and output. Results go to Out, and progress and notes go to Err.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
-	InTerm   bool // a person may type into In
-	OutTerm  bool // and looks at Out
+	InTerm   bool // In is a terminal
+	OutTerm  bool // Out is a terminal
 	ErrTerm  bool
-	Width    int // of the terminal; 0 if there is none
+	Width    int // terminal width in columns; 0 if there is no terminal
 	Getenv   func(string) string
 	Keys     *Keys
-	Command  *cobra.Command // that runs
+	Command  *cobra.Command // the command being executed
 	Stdout   *stdout
 }
 
-// Stdout is standard output, and the first reason why something did not arrive there.
+// errorTrackingWriter wraps standard output and records the first write error.
 type stdout struct {
 	to   io.Writer
 	Lost error
@@ -54,13 +54,13 @@ func (a *stdout) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Keys leads Ctrl-C to the command that runs at a prompt, if there is one.
+// InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
 type Keys struct{ prompt, pressed atomic.Bool }
 
-// Watch begins to listen. end is called where no command takes Ctrl-C.
+// Watch starts listening for SIGINT, and calls end if no command has claimed Ctrl-C.
 //
-// The program never asks the runtime to listen less (signal.Stop, signal.Reset). On a busy machine it was seen to wait
-// there for ever, for the runtime's own signal thread.
+// It never calls signal.Stop or signal.Reset: on a busy machine they were seen to block forever, waiting for the
+// runtime's signal thread.
 func (k *Keys) Watch(end func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt)
@@ -73,9 +73,10 @@ func (k *Keys) Watch(end func()) {
 	}()
 }
 
-// Take gives Ctrl-C to a command until release is called. pressed says whether it was pressed since the last question.
+// Claim routes Ctrl-C to the caller until release is called. pressed reports whether Ctrl-C was pressed since its
+// previous call.
 func (k *Keys) Take() (pressed func() bool, release func()) {
-	if k == nil { // nobody types
+	if k == nil { // signals are not watched, as in tests
 		return func() bool { return false }, func() {}
 	}
 	k.pressed.Store(false)
@@ -83,7 +84,7 @@ func (k *Keys) Take() (pressed func() bool, release func()) {
 	return func() bool { return k.pressed.Swap(false) }, func() { k.prompt.Store(before) }
 }
 
-// SystemStreams are those of the process.
+// SystemStreams returns the standard streams of the process.
 func SystemStreams() *Streams {
 	out := &stdout{to: os.Stdout}
 	s := &Streams{In: os.Stdin, Out: &printable.Writer{To: out}, Err: &printable.Writer{To: os.Stderr},
@@ -95,8 +96,8 @@ func SystemStreams() *Streams {
 	return s
 }
 
-// Exact returns a stream for what must arrive as it is: a file that is printed, the output of a command that a script
-// reads. A terminal still gets only what is safe to show.
+// RawWriter returns a writer that bypasses sanitizing, for output that must arrive unchanged, such as a printed file or
+// output that a script reads. Output to a terminal is still sanitized.
 func Exact(w io.Writer, terminal bool) io.Writer {
 	if safe, ok := w.(*printable.Writer); ok && !terminal {
 		return safe.To
@@ -104,12 +105,12 @@ func Exact(w io.Writer, terminal bool) io.Writer {
 	return w
 }
 
-// Style decides on width and colour: COLUMNS, then the terminal's width, then 80; colour as the flag says, and by
-// itself only on a terminal that is not called dumb and when NO_COLOR is not set.
+// Style returns the output style. The width comes from COLUMNS, then the terminal, and defaults to 80. With "auto",
+// color is used only on a terminal whose TERM is not "dumb", and only if NO_COLOR is unset.
 func (s *Streams) Style(color Choice) story.Style {
 	style := story.Style{Width: 80}
 	if s.OutTerm && s.Width > 0 {
-		style.Width = min(s.Width, 140) // chosen: longer lines are hard to read
+		style.Width = min(s.Width, 140) // A heuristic: longer lines are hard to read.
 	}
 	if columns, err := strconv.Atoi(s.Getenv("COLUMNS")); err == nil && columns > 0 {
 		style.Width = columns
@@ -120,7 +121,7 @@ func (s *Streams) Style(color Choice) story.Style {
 	return style
 }
 
-// Note writes a line for people to standard error.
+// Note writes a formatted line to standard error.
 func (s *Streams) Note(format string, args ...any) { fmt.Fprintf(s.Err, format+"\n", args...) }
 
 // StandardInput is the name of standard input in messages.
@@ -141,16 +142,17 @@ func (s *Streams) ReadText(file string) (name string, text []byte, err error) {
 	return file, text, nil
 }
 
-// Progress shows a line that changes, on a terminal, from the first second on. stop ends it and wipes it away.
+// Progress shows a progress line, updated every second, if standard error is a terminal. stop ends the updates and
+// erases the line.
 func (s *Streams) Progress(line func() string) (stop func()) {
 	if !s.ErrTerm {
 		return func() {}
 	}
-	screen, began := Exact(s.Err, false), time.Now() // it obeys what moves the cursor
+	screen, began := Exact(s.Err, false), time.Now() // unsanitized, so that cursor control sequences pass through
 	end, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		wipe := "" // nothing is shown yet
+		wipe := "" // nothing to erase until the first update
 		for tick := time.Tick(time.Second); ; {
 			select {
 			case <-end:
@@ -246,24 +248,26 @@ func (f File) Write(data []byte) error {
 	return nil
 }
 
-// Work plays runs on all cores and within a budget of memory, and shows on a terminal how far it is.
+// Executor runs simulations on all cores within a memory budget, and shows their progress on a terminal.
 type Work struct {
 	*Streams
 	keeper *memory.Keeper
-	now    atomic.Int64 // the virtual time of the run that called Look last
+	now    atomic.Int64 // the virtual time most recently passed to OnProgress
 }
 
-// NewWork begins to hold the process to the budget: before scenarios are read, as that fills a few MiB, too.
+// NewExecutor returns an Executor and starts enforcing the memory budget. Call it before loading scenarios, which also
+// allocates a few MiB.
 func NewWork(s *Streams) *Work { return &Work{Streams: s, keeper: memory.Keep(memory.Budget)} }
 
-// Look is called by runs now and again, with their virtual time.
+// OnProgress is the callback that runs call periodically with their virtual time.
 func (w *Work) Look(now time.Duration) bool {
 	w.now.Store(int64(max(now, 0)))
 	w.keeper.Look()
 	return true
 }
 
-// Each does n things, and returns the errors of all. One that fails costs the others nothing.
+// Each calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
+// not stop the others.
 func (w *Work) Each(n int, what string, do func(i int) error) error {
 	var done atomic.Int64
 	began := time.Now()
@@ -288,7 +292,7 @@ func (w *Work) Each(n int, what string, do func(i int) error) error {
 	return errors.Join(failed...)
 }
 
-// SideBySide does n things on all cores, in this order.
+// ParallelFor calls do for the indexes 0 to n-1 on all cores, starting them in order.
 func SideBySide(n int, do func(i int)) {
 	var next atomic.Int64
 	var workers sync.WaitGroup
@@ -302,8 +306,8 @@ func SideBySide(n int, do func(i int)) {
 	workers.Wait()
 }
 
-// Play plays scenarios up to the time that was named, each with its seed. Its error says which of them ksim could not
-// finish; their runs are nil.
+// RunAll runs each scenario with its seed, up to the time in its argument. The error lists the runs that ksim could not
+// finish, and their results are nil.
 func (w *Work) Play(all []Input, o runner.Options) ([]*story.Run, error) {
 	defer w.keeper.Ended()
 	runs := make([]*story.Run, len(all))

@@ -14,7 +14,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// act types a command at the time shown.
+// runCommand runs a command at the time shown.
 func (c *Cockpit) act(command string) {
 	switch d := c.session.Drill; {
 	case c.quiz.open != nil:
@@ -23,7 +23,7 @@ func (c *Cockpit) act(command string) {
 	case d != nil && d.Over && d.Result == nil && c.at >= d.Done:
 		c.message = "The drill is over. u goes back to the time before done."
 		return
-	case command == "hint": // of a drill: it is given in the present, wherever one looks
+	case command == "hint": // a drill's hint always refers to the present, whatever time is shown
 		c.at = c.session.Now()
 	}
 	c.line.remember(command)
@@ -35,21 +35,21 @@ func (c *Cockpit) act(command string) {
 	c.goBack()
 	first := story.FirstLine(command)
 	c.command, c.quiet, c.frozen, c.goal, c.message = first, false, false, nil, "$ "+first
-	if p := c.page; c.batch && p != nil && p.live { // one page for commands that were typed at once
+	if p := c.page; c.batch && p != nil && p.live { // commands entered together share one output page
 		p.text, p.top, p.follow = append(p.text, "$ "+first), len(p.text), true
 	} else if c.page = nil; c.batch {
 		c.page = &page{title: "Several commands", text: []string{"$ " + first}, live: true, list: list{follow: true}}
 	}
 	known, inside := len(c.session.LeftBehind()), c.session.Shell().Nested()
 	c.session.Type(command)
-	const soon = 5 * time.Second // chosen: most commands have ended by then
+	const soon = 5 * time.Second // A heuristic: most commands finish within this time.
 	if !c.playing {
 		c.session.Advance(c.session.Now()+soon, func() bool { return !c.session.Busy() })
 	}
 	c.at, c.saved = c.session.Now(), false
 	c.showOutput()
 	if !inside && c.session.Shell().Nested() && c.message == "$ "+first {
-		c.message = "" // the line that says where commands run stands there
+		c.message = "" // Clear the message so that the remote shell indicator is visible.
 	}
 	if left := len(c.session.LeftBehind()); left > known {
 		c.message = story.Count(left, "step") + " of the scenario will not run; f continues it."
@@ -60,7 +60,7 @@ func (c *Cockpit) act(command string) {
 	c.endDrill()
 }
 
-// goBack makes the time shown the present. What came after it becomes the other try.
+// rewind makes the time shown the present. The abandoned timeline is kept as the other attempt.
 func (c *Cockpit) goBack() {
 	if c.at < c.session.Now() {
 		c.announce("Going back to " + clock(c.at) + " ...")
@@ -68,7 +68,8 @@ func (c *Cockpit) goBack() {
 	}
 }
 
-// arrive shows the present after the session has gone to another time or try. Texts about the old one are closed.
+// showPresent shows the present after the session has switched to another time or attempt, and closes pages with stale
+// text.
 func (c *Cockpit) arrive(message string) {
 	c.at, c.queue, c.goal, c.message = c.session.Now(), nil, nil, message
 	c.frozen, c.quiet, c.playing = true, true, false
@@ -99,7 +100,8 @@ func (c *Cockpit) mend() {
 	}
 }
 
-// startable returns the machine that start starts: the selected one, or another one that is off; "": all are on.
+// startableMachine returns the machine that the start key would power on: the selected one if it is off, else any that
+// is off, or "" if all are on.
 func (c *Cockpit) startable() string {
 	off := c.frame().those(story.PowerChange, story.MachineDown)
 	if selected := c.selected().name; slices.Contains(off, selected) {
@@ -115,7 +117,7 @@ func (c *Cockpit) start() {
 	}
 }
 
-// outlastsHeal reports whether the command "fault heal" leaves a kind of fault in place.
+// outlastsHeal reports whether a kind of fault remains after the command "fault heal".
 func outlastsHeal(kind hardware.FaultKind) bool {
 	switch kind {
 	case hardware.FaultPoweredOff, hardware.FaultBooting, hardware.FaultShuttingDown, hardware.FaultMachinePaused,
@@ -149,7 +151,7 @@ func (c *Cockpit) inspect(key string) {
 	if key == "l" {
 		object = r.object
 	}
-	parts := strings.Split(object, "/") // pod/default/web-1
+	parts := strings.Split(object, "/") // an object name has the form pod/default/web-1
 	kind, name := parts[0], parts[len(parts)-1]
 	if len(parts) == 3 {
 		name += " -n " + parts[1]
@@ -171,9 +173,9 @@ func (c *Cockpit) inspect(key string) {
 func (c *Cockpit) why() {
 	f, r := c.frame(), c.selected()
 	object := r.object
-	if c.page == nil && c.pane == c.rows && f.about != "" && !r.wrong { // the top line has more to explain than the row
+	if c.page == nil && c.pane == c.rows && f.about != "" && !r.wrong { // the selected row is healthy, so explain the headline's problem instead
 		object = f.about
-	} else if r.machine { // its name also finds events of its node and its etcd member
+	} else if r.machine { // a machine's bare name also matches events of its Node and etcd member
 		object = r.name
 		var part string
 		switch {
@@ -202,13 +204,13 @@ func (c *Cockpit) explain(object string) {
 	}}
 }
 
-// look opens a page with the output of a command at the time shown. The command changes nothing.
+// openReadOnly opens a page with the output of a read-only command at the time shown.
 func (c *Cockpit) look(command string) {
 	c.page = &page{title: "$ " + command, back: c.page, tell: func(at time.Duration) string {
 		return cmp.Or(c.session.Look(at, command), "(it prints nothing)")
 	}}
 	logs := regexp.MustCompile(`^(kubectl logs|ssh \S+ journalctl) `)
-	c.page.follow = logs.MatchString(command) // the latest lines matter
+	c.page.follow = logs.MatchString(command) // logs open scrolled to the end
 }
 
 // quit asks for a second key press if unsaved commands would be lost.
@@ -220,7 +222,7 @@ func (c *Cockpit) quit() {
 	}
 }
 
-// note puts a note at the time shown, or removes the one that is there.
+// setNote adds a note at the time shown, or removes the existing one if text is empty.
 func (c *Cockpit) note(text string) {
 	c.session.Note(c.at, text)
 	if c.saved, c.message = false, "Noted at "+clock(c.at)+". M and no text removes it."; text == "" {
@@ -236,7 +238,8 @@ func (c *Cockpit) save(path string) {
 	c.saved = c.saved || err == nil
 }
 
-// replies shows the answer of a drill to words that are no command, and reports whether there was one.
+// runDrillBuiltin runs one of the drill's built-in commands and shows its output. It reports whether the input was such
+// a command.
 func (c *Cockpit) replies(words string) bool {
 	text, answered := c.session.Answer(words)
 	if !answered {
@@ -258,7 +261,7 @@ func (c *Cockpit) replies(words string) bool {
 	return true
 }
 
-// endDrill plays on from done to the grade, and shows the grade once.
+// finishDrill runs the examination after "done", and then shows the grade once.
 func (c *Cockpit) endDrill() {
 	switch d := c.session.Drill; {
 	case d == nil || !d.Over || c.over:

@@ -11,7 +11,7 @@ import (
 	"ksim/internal/report/story"
 )
 
-// tone is the meaning of a piece of text. The text says the same without colour.
+// tone is the category of a piece of text, which determines its color. The text must be clear without the color.
 type tone = story.Tone
 
 const (
@@ -21,30 +21,30 @@ const (
 	bad    = story.Loss
 	good   = story.Repair
 	acted  = story.Act
-	chosen = story.Strong + 1 // the selected line
+	chosen = story.Strong + 1 // highlights the selected line
 )
 
 func toneOf(wrong bool) tone { return map[bool]tone{true: bad}[wrong] }
 
 type cell struct {
-	char string // "": the second half of a wide character
+	char string // "" for the second cell of a wide character
 	tone tone
 }
 
 type canvas struct {
 	width, height int
 	cells         []cell
-	spots         []spot // of overlapping ones, the first gets the click
+	spots         []spot // clickable areas; if they overlap, the first one gets the click
 }
 
-// box is a part of the screen.
+// box is a rectangular area of the screen.
 type box struct{ x, y, width, height int }
 
 func (b *box) skip(lines int) { b.y, b.height = b.y+lines, b.height-lines }
 
 type spot struct {
 	box
-	click func(x int) // the column in the area
+	click func(x int) // called with the clicked column, relative to the area
 }
 
 func (s *canvas) spot(b box, click func(x int)) { s.spots = slices.Insert(s.spots, 0, spot{b, click}) }
@@ -53,7 +53,7 @@ func newCanvas(width, height int) *canvas {
 	return &canvas{width: width, height: height, cells: slices.Repeat([]cell{{char: " "}}, width*height)}
 }
 
-// text writes at a place, and returns the column behind the text. Text that does not fit is cut.
+// drawText draws text at a position and returns the column after it. Text that does not fit is clipped.
 func (s *canvas) text(x, y int, t tone, text string) int {
 	if y < 0 || y >= s.height {
 		return x
@@ -68,14 +68,14 @@ func (s *canvas) text(x, y int, t tone, text string) int {
 	return x
 }
 
-// choose shows cells as chosen.
+// highlight marks a run of cells as selected.
 func (s *canvas) choose(x, y, width int) {
 	for i := max(x, 0); i < min(x+width, s.width) && y >= 0 && y < s.height; i++ {
 		s.cells[y*s.width+i].tone = chosen
 	}
 }
 
-// cover draws lines over what was there. The last one is at y.
+// overlay draws lines over the existing content, with the last line at row y.
 func (s *canvas) cover(y int, t tone, lines ...string) {
 	for i, text := range lines {
 		line := y - len(lines) + 1 + i
@@ -95,18 +95,18 @@ func (s *canvas) String() (text string) {
 	return text
 }
 
-// line is a line of a list or of a text.
+// screenLine is one line of a list or a text page.
 type line struct {
 	tone   tone
 	text   string
-	long   string   // what was cut in it
-	header bool     // of a table: it does not scroll
-	rest   bool     // it belongs to the line above
-	object string   // that the line is about; "": none
-	row    *row     // of the overview; nil: it is none
-	cells  []string // of a table: aligned makes the text of them
-	more   []line   // of a menu, whose objects are commands: the submenu
-	act    func()   // of a menu: what it does; nil: it types its command
+	long   string   // full text of the cells that were truncated
+	header bool     // the line is a table header and does not scroll
+	rest   bool     // the line is a wrapped continuation of the previous one
+	object string   // the object that the line represents; "" if it is not selectable
+	row    *row     // the overview row that the line shows; nil for other lines
+	cells  []string // table cells, which alignColumns turns into text
+	more   []line   // submenu entries, if the line is a menu entry; their objects are commands
+	act    func()   // action of a menu entry; if nil, the entry runs its command
 }
 
 func (l *line) selectable() bool { return l.object != "" }
@@ -119,7 +119,7 @@ func joined(parts ...string) string {
 
 func heading(cells ...string) line { return line{tone: strong, header: true, cells: cells} }
 
-// aligned lays out the cells of lines in columns. Where there is no room, the widest are cut.
+// alignColumns lays out the cells of lines in columns, truncating the widest ones if there is no room.
 func aligned(lines []line, width int) []line {
 	const gap, least = 2, 6
 	var widths []int
@@ -151,7 +151,7 @@ func aligned(lines []line, width int) []line {
 	return lines
 }
 
-// printed lays out the output of a command. The first line may be the header of a table.
+// formatOutput lays out the output of a command. The first line may be a table header.
 func printed(text []string, width int) []line {
 	lines := make([]line, len(text))
 	for i := range text {
@@ -161,7 +161,7 @@ func printed(text []string, width int) []line {
 	return wrapped(lines, width)
 }
 
-// wrapped folds lines that are too long. Lines that follow each other with the same indentation may be a table.
+// wrapLines wraps lines that are too long. Consecutive lines with the same indentation are treated as a possible table.
 func wrapped(lines []line, width int) (all []line) {
 	indent := func(l line) int { return len(l.text) - len(strings.TrimLeft(l.text, " ")) }
 	for n := 1; len(lines) > 0; lines, n = lines[n:], 1 {
@@ -181,7 +181,7 @@ func wrapped(lines []line, width int) (all []line) {
 	return all
 }
 
-// broken folds a text at spaces, and words that are too long anywhere, as a terminal does.
+// hardWrap wraps text at spaces, and splits overlong words as a terminal does.
 func broken(text string, width int) (parts []string) {
 	for _, part := range layout.Hang(text, width) {
 		indent := part[:min(len(part)-len(strings.TrimLeft(part, " ")), width/2)]
@@ -191,9 +191,9 @@ func broken(text string, width int) (parts []string) {
 	return parts
 }
 
-// folded returns the parts of each row of a table that is too wide. All rows are cut before the same column, and the
-// columns that do not fit stand below, indented. Sentences in the last column, and what stands behind a colon, stay
-// beside the others. indent is that of these columns themselves.
+// foldTable splits each row of a table that is too wide into several lines. All rows are split at the same column, and
+// the remaining columns go below, indented. Prose in the last column and values after a colon stay next to the other
+// columns. indent is the indentation of the table itself.
 func folded(table []string, width, indent int) [][]string {
 	width -= indent
 	tooWide := func(text string) bool { return layout.Width(text) > width }
@@ -203,7 +203,7 @@ func folded(table []string, width, indent int) [][]string {
 	}
 	if at == 0 {
 		for i, text := range table {
-			if rows[i] = []string{text}; tooWide(text) && len(table) > 1 { // it may have columns of its own
+			if rows[i] = []string{text}; tooWide(text) && len(table) > 1 { // a single row may have columns of its own
 				rows[i] = folded(table[i:i+1], width, 0)[0]
 			} else if tooWide(text) {
 				rows[i] = broken(text, width)
@@ -232,7 +232,7 @@ func folded(table []string, width, indent int) [][]string {
 		}
 		rows[i][0] = strings.TrimRight(rows[i][0], " ")
 		for j, part := range parts {
-			if j == 0 || !strings.HasPrefix(part, further) { // the columns after these are indented already
+			if j == 0 || !strings.HasPrefix(part, further) { // columns folded by the recursive call are already indented
 				part = further + part
 			}
 			rows[i] = append(rows[i], part)
@@ -242,8 +242,8 @@ func folded(table []string, width, indent int) [][]string {
 	return rows
 }
 
-// lastColumn returns where the last column of a table begins before which everything fits; 0: there is none. A column
-// has at least two spaces before it in all rows, or a border.
+// lastFittingColumn returns the offset of the last table column before which every row fits in width, or 0 if there is
+// none. A column is preceded by at least two spaces or a border in all rows.
 func lastColumn(table []string, width int) int {
 	rows, first, longest := make([][]rune, len(table)), everything, 0
 	for i, text := range table {
@@ -255,7 +255,7 @@ func lastColumn(table []string, width int) int {
 	}
 	for at := longest - 2; at > first+2; at-- {
 		begins := func(row []rune) bool { return at < len(row) && row[at] != ' ' }
-		breaks := func(row []rune) bool { // the column begins elsewhere in this row, or does not fit
+		breaks := func(row []rune) bool { // true if this row has no column boundary here, or does not fit
 			before := string(row[:min(at, len(row))])
 			border := begins(row) && strings.ContainsRune("|+", row[at]) && strings.ContainsRune("|+", row[0])
 			return len(row) >= at && !border && !strings.HasSuffix(before, "  ") ||
@@ -268,23 +268,23 @@ func lastColumn(table []string, width int) int {
 	return 0
 }
 
-// cells measures text alike on every terminal.
+// textMetrics measures text width independently of the terminal's locale.
 var cells = &runewidth.Condition{StrictEmojiNeutral: true}
 
 func clip(text string, width int) string { return cells.Truncate(text, width, "…") }
 
-// list has lines of which one is selected. If none can be, it is a text that scrolls.
+// scrollList is a scrollable list with one selected line. If no line is selectable, it is plain scrolling text.
 type list struct {
-	filter string // see matching
-	head   []line // of a table: it does not scroll
-	lines  []line // that match the filter
-	room   int    // how many of them fit below the head
-	at     int    // the selected line
-	top    int    // lines that are hidden above
-	follow bool   // it shows the end, and new lines as they come
+	filter string // filter expression; see filterLines
+	head   []line // table header lines, which do not scroll
+	lines  []line // the lines that match the filter
+	room   int    // number of lines that fit below the header
+	at     int    // index of the selected line
+	top    int    // number of lines scrolled off the top
+	follow bool   // keep the end visible as new lines arrive
 }
 
-// selected returns the selected line; nil: the list is a text.
+// selected returns the selected line, or nil if the list has no selectable lines.
 func (l *list) selected() *line {
 	if l.at < len(l.lines) && l.lines[l.at].selectable() {
 		return &l.lines[l.at]
@@ -292,7 +292,7 @@ func (l *list) selected() *line {
 	return nil
 }
 
-// hidden returns how many lines are hidden below.
+// hiddenBelow returns the number of lines below the visible area.
 func (l *list) hidden() int { return max(len(l.lines)-l.top-l.room, 0) }
 
 func (l *list) longest() (width int) {
@@ -302,7 +302,7 @@ func (l *list) longest() (width int) {
 	return width
 }
 
-// refresh replaces the lines, for which there is a height. The same one stays selected.
+// refresh replaces the list's lines and sets its height, keeping the same object selected.
 func (l *list) refresh(all []line, height int) {
 	was := l.selected()
 	atEnd := l.hidden() == 0 && (was == nil || l.at == len(l.lines)-1)
@@ -310,7 +310,7 @@ func (l *list) refresh(all []line, height int) {
 	l.head, l.lines, l.room = all[:body], matching(all[body:], l.filter), max(height-body, 1)
 	if l.follow && atEnd {
 		l.top, l.at = len(l.lines), len(l.lines)-1
-	} else if was != nil { // other lines may have come before it
+	} else if was != nil { // the selected object may have moved
 		if at := slices.IndexFunc(l.lines, func(o line) bool { return o.object == was.object }); at >= 0 {
 			l.at = at
 		}
@@ -318,7 +318,7 @@ func (l *list) refresh(all []line, height int) {
 	l.move(0)
 }
 
-// move selects another line and scrolls to it, or scrolls a text.
+// move moves the selection by step and scrolls to it. Plain text is just scrolled.
 func (l *list) move(step int) {
 	last := max(len(l.lines)-l.room, 0)
 	var all []int
@@ -334,7 +334,7 @@ func (l *list) move(step int) {
 	at, _ := slices.BinarySearch(all, l.at)
 	at = min(max(at+step, 0), len(all)-1)
 	switch l.at = all[at]; at {
-	case 0: // headings above the first line are shown, too
+	case 0: // also reveal headings above the first selectable line
 		l.top = 0
 	case len(all) - 1:
 		l.top = last
@@ -342,7 +342,7 @@ func (l *list) move(step int) {
 	l.top = min(max(l.top, l.at-l.room+1), l.at)
 }
 
-// drawList draws a list, with a mark before its selected line if the arrows move there.
+// drawList draws a list, and marks its selected line if the list has the focus.
 func (c *Cockpit) drawList(l *list, b box) {
 	for row, shown := range slices.Concat(l.head, l.lines[l.top:min(l.top+l.room, len(l.lines))]) {
 		i, y := l.top+row-len(l.head), b.y+row
@@ -356,7 +356,7 @@ func (c *Cockpit) drawList(l *list, b box) {
 			c.spot(box{b.x - 1, y, b.width + 1, 1}, func(int) { c.click(l, i) })
 		}
 	}
-	if hidden := l.hidden(); hidden > 0 { // below all lists is the line for messages
+	if hidden := l.hidden(); hidden > 0 { // the count is drawn on the message line below all lists
 		more := story.Count(hidden, "more line")
 		c.text(max(b.x+b.width-len(more), 1), c.height-foot, dim, more)
 	}
@@ -386,15 +386,15 @@ func (c *Cockpit) scroll(key string) {
 		"ctrl-u": -half, "ctrl-d": half, "g": -everything, "G": everything}[key])
 }
 
-// matching returns the lines that match a filter: a regular expression, or a ! and one that the others match. Case is
-// ignored. Lines that were wrapped are matched as one.
+// filterLines returns the lines that match a case-insensitive regular expression, or that do not match if the filter
+// starts with "!". A wrapped line is matched as a whole.
 func matching(all []line, filter string) []line {
 	wanted, not := strings.CutPrefix(filter, "!")
 	if wanted == "" {
 		return all
 	}
 	match, err := regexp.Compile("(?i)" + wanted)
-	if err != nil { // it is incomplete, or plain text such as [soon
+	if err != nil { // the filter is incomplete or plain text, such as "[soon"; match it literally
 		match = regexp.MustCompile("(?i)" + regexp.QuoteMeta(wanted))
 	}
 	var kept []line

@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// Clients are real programs that use the cluster while it is on the screen.
+// Clients connects real client programs to the cluster while it is on the screen.
 type Clients struct {
-	// Serve answers them while time passes at a speed, until the context ends. At speed 0, time passes only while one of
-	// them waits. It calls after now and again.
+	// Serve handles client requests while time passes at the given speed, until ctx is done. At speed 0, time passes only
+	// while a client is waiting. It calls after periodically.
 	Serve func(ctx context.Context, speed float64, after func())
-	Lines []string // for a shell, so that its programs find the cluster
+	Lines []string // shell commands that point client programs at the cluster
 }
 
-// TooFast is the warning for speeds above real time.
+// TooFastWarning is shown for speeds above real time.
 const TooFast = "Clients with a lease of their own may lose it."
 
-// serve answers real clients for some real time, or until enough returns true. If the cluster plays, time passes here,
-// so that no client waits for the next frame.
+// serveClients handles real clients for the given wall-clock time, or until enough returns true. During playback,
+// virtual time advances here so that clients do not have to wait for the next frame.
 func (c *Cockpit) serve(real time.Duration, enough func() bool) {
 	present, speed := c.at == c.session.Now(), 0.0
 	if c.playing && c.goal == nil && present {
@@ -36,7 +36,7 @@ func (c *Cockpit) serve(real time.Duration, enough func() bool) {
 	}
 }
 
-// showClients shows how real clients connect.
+// showClients shows how to connect real clients.
 func (c *Cockpit) showClients() {
 	if c.clients == nil {
 		c.message = "No real client can connect. ksim play --listen opens ports for them."

@@ -1,14 +1,15 @@
-// Package cockpit is ksim play. It shows a whole cluster on one screen, lets time pass or go back, and types commands.
+// Package cockpit is the terminal UI of ksim play. It shows a whole cluster on one screen, advances or rewinds time,
+// and runs commands.
 //
-// The run is a session.Session. Its way to the terminal has three stages:
+// The simulation is a session from package session. Rendering has three stages:
 //
-//   - frame.go, with frame_*.go, makes an immutable picture of the cluster at one time.
-//   - overview.go draws a frame as text on a canvas: the rows on top, and below them NEXT and the story. views.go and
-//     menu.go have the contents of pages, which cover all that.
-//   - screen.go shows a canvas on the terminal, and reads its keys. No other file knows the terminal.
+//   - frame.go and frame_*.go build an immutable snapshot of the cluster at one time.
+//   - overview.go draws a frame on a canvas: the rows on top, and the forecast (NEXT) and timeline below. views.go and
+//     menu.go supply pages, which cover the overview.
+//   - screen.go displays a canvas on the terminal and reads input. No other file depends on the terminal.
 //
-// All state is in Cockpit. What the arrows move in is a list: of rows, of pods, of the lines of a page.
-// keys.go says what each key does. A key that changes the cluster types a command, which could be typed by hand, too.
+// All state is in Cockpit. The arrow keys move within a list of rows, pods or page lines. keys.go maps keys to actions.
+// A key that changes the cluster runs a command that the user could also type.
 package cockpit
 
 import (
@@ -24,60 +25,60 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Cockpit is the state of ksim play. Keys have names here, such as "esc"; see bindings.
+// Cockpit holds the state of the terminal UI. Keys are identified by names such as "esc"; see bindingsFor.
 type Cockpit struct {
-	Editor  session.Editor // that commands open; nil: there is none
+	Editor  session.Editor // the editor that commands such as kubectl edit open; nil if there is none
 	session *session.Session
-	clients *Clients // nil: no real client can connect
+	clients *Clients // nil if real clients cannot connect
 	over    bool
 
-	// Time.
-	at, stepped time.Duration // the time shown, where session.Now() is the present; that of the event played on its own
+	// Playback state.
+	at, stepped time.Duration // the time shown (session.Now() is the present), and the time of the last single-stepped event
 	playing     bool
-	speed       int             // in speeds
-	frozen      bool            // time is paused although a command runs
-	goal        *goal           // to play to; nil: none
-	halts       bool            // time stops at each event of the story
-	stopsAt     []time.Duration // see stops
+	speed       int             // index into speeds
+	frozen      bool            // time is paused even though a command is running
+	goal        *goal           // target of a fast-forward; nil if there is none
+	halts       bool            // pause playback at each timeline event
+	stopsAt     []time.Duration // cached result of stopTimes
 	stopsOf     *story.Run
 
-	// Commands.
-	command string   // the latest
-	quiet   bool     // the page with its output was closed
-	queue   []string // commands that were pasted together and have not begun
-	batch   bool     // their output goes to one page
-	saved   bool     // nothing was typed since
-	asked   bool     // quit has asked for a second key press
+	// Command state.
+	command string   // the most recent command
+	quiet   bool     // the user closed the command's output page
+	queue   []string // pasted commands that have not started yet
+	batch   bool     // the queued commands share one output page
+	saved   bool     // there are no unsaved commands
+	asked   bool     // the UI is waiting for a second key press to confirm leaving
 	quiz    quiz
-	course  Course // nil: this is no lesson of the course
+	course  Course // nil unless the session is a lesson of the course
 
-	// What is on the screen.
-	*canvas                            // as it was drawn last
-	page             *page             // that covers the overview; nil: none
-	rows, pods, past *list             // machines, workloads and probes; pods, if there is room; the story
-	pane             *list             // of these, in which the arrows move
-	panes            []*list           // that are on the screen
-	marks            map[string]int    // by machine: side 1 or 2 of a network partition
-	typing           string            // the prompt, an answer or a filter, as keys.txt calls them; "": nothing
-	line             textInput         // at the prompt
-	message          string            // the answer to the last key
-	names            *strings.Replacer // shortens long names of machines
-	shown, left      *frame            // of the time shown; of the end of the other try
-	shownOf          [6]any            // all that it depends on
+	// Display state.
+	*canvas                            // the most recently drawn screen
+	page             *page             // the page that covers the overview; nil if there is none
+	rows, pods, past *list             // the overview's lists: machines, workloads and probes; pods, if there is room; the timeline
+	pane             *list             // the overview list that has the focus
+	panes            []*list           // the lists currently visible
+	marks            map[string]int    // partition side (1 or 2) of each marked machine
+	typing           string            // active input mode as named in keys.txt ("prompt", "answer" or "filter"); "" for none
+	line             textInput         // the text being edited at the prompt
+	message          string            // status message in response to the last key
+	names            *strings.Replacer // abbreviates long machine names
+	shown, left      *frame            // cached frames for the time shown and for the end of the other attempt
+	shownOf          [6]any            // the inputs that cachedFrame was computed from
 
-	copied string // for the clipboard
-	pasted []rune // by the terminal so far; nil: nothing is being pasted
-	redraw func() // draws the screen before something that takes a while
+	copied string // text to send to the clipboard
+	pasted []rune // text of the paste in progress; nil if there is none
+	redraw func() // draws the screen before a slow operation
 }
 
-// New returns the cockpit of a session. Its reader may have questions to answer.
+// New returns a terminal UI for a session, with the given questions, history and other options.
 func New(s *session.Session, reader *Reader) *Cockpit {
 	c := &Cockpit{canvas: newCanvas(80, 24), redraw: func() {}}
 	c.begin(s, reader)
 	return c
 }
 
-// begin shows another session on the same screen.
+// resetTo switches the UI to another session on the same screen.
 func (c *Cockpit) begin(s *session.Session, reader *Reader) {
 	*c = Cockpit{session: s, at: s.Now(), speed: tenfold, saved: true, names: nicknames(s.Report().Before.Machines),
 		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, rows: &list{}, pods: &list{}, past: &list{follow: true},
@@ -88,7 +89,7 @@ func (c *Cockpit) begin(s *session.Session, reader *Reader) {
 		c.playing, c.speed = true, realTime
 		c.showClients()
 	case c.course == nil:
-	case len(reader.Questions) > 0: // the first one comes at once
+	case len(reader.Questions) > 0: // ask the first question immediately
 		c.goOn()
 	default:
 		c.message = "Now repair a cluster yourself: type a command, hint or done. n skips this drill."
@@ -102,7 +103,7 @@ func (c *Cockpit) frame() *frame {
 		return c.shown
 	}
 	known, drill := run, c.session.Drill
-	if secret != never { // nothing tells the answer to a question
+	if secret != never { // Hide everything that would reveal the answer to a question.
 		known, drill = run.Until(max(secret, c.at)), nil
 	}
 	f := newFrame(known, c.at, drill)
@@ -124,7 +125,7 @@ func (c *Cockpit) frame() *frame {
 	return f
 }
 
-// other returns the end of the other try.
+// otherAttemptFrame returns the frame at the end of the other attempt, or nil if there is none.
 func (c *Cockpit) other() *frame {
 	other := c.session.Other()
 	if other == nil {
@@ -143,7 +144,8 @@ func (c *Cockpit) filter() *string {
 	return &c.rows.filter
 }
 
-// selected returns the row that the keys act on, or that of the object in the selected line.
+// selectedRow returns the row that keys act on: the selected overview row, or a row for the object in the selected
+// line.
 func (c *Cockpit) selected() *row {
 	if c.page == nil {
 		c.refresh()
@@ -157,27 +159,28 @@ func (c *Cockpit) selected() *row {
 	kind, _, _ := strings.Cut(l.object, "/")
 	for _, r := range c.frame().rows {
 		if r.machine && (kind == "node" || kind == "machine") && r.name == short(l.object) || r.itself == l.object {
-			return r // a machine has that of its node, too
+			return r // a machine and its Node share one row
 		}
 	}
 	return &row{name: short(l.object), object: l.object}
 }
 
-// announce says what takes a while, before it begins.
+// announce displays a message before a slow operation starts.
 func (c *Cockpit) announce(what string) {
 	c.message = what
 	c.redraw()
 	c.message = ""
 }
 
-// Settle waits until the future is known, as it is soon after each act.
+// Settle blocks until the forecast is complete. In interactive use, it is computed in the background after each
+// command.
 func (c *Cockpit) Settle() {
 	for !c.over && !c.session.Prepare(c.at, func() bool { return false }) {
 		continue
 	}
 }
 
-// showOutput shows new output of commands: a line as a message, more on a page.
+// showOutput shows new command output: a single line as a status message, and longer output on a page.
 func (c *Cockpit) showOutput() {
 	c.message = cmp.Or(c.session.Aside(), c.message)
 	said := c.session.Said()
@@ -187,7 +190,7 @@ func (c *Cockpit) showOutput() {
 	lines := linesOf(said)
 	switch p := c.page; {
 	case p != nil && p.live:
-		const kept = 10_000 // lines. chosen: more than a reader scrolls through
+		const kept = 10_000 // maximum number of lines. A heuristic: more than a user will scroll through.
 		p.text = append(p.text, lines...)
 		p.text = p.text[max(len(p.text)-kept, 0):]
 	case len(lines) == 1 || c.quiet || c.typing != "" || p != nil:
@@ -198,21 +201,21 @@ func (c *Cockpit) showOutput() {
 	}
 }
 
-// Print returns the screen that a terminal of that size shows at the present of a session, without colours.
+// Print returns, without colors, the screen that a terminal of the given size would show at the session's present time.
 func Print(s *session.Session, width, height int) string {
 	c := New(s, &Reader{})
 	c.Settle()
 	return c.draw(width, height).String()
 }
 
-// Summary is what a screen says, as data.
+// Summary is the content of the screen as structured data.
 type Summary struct {
 	T        runner.Seconds `json:"t"`
 	Headline string         `json:"headline"`
 	Rows     []SummaryRow   `json:"rows"`
 	Next     []SummaryNext  `json:"next"`
-	Played   runner.Seconds `json:"played"` // how far ahead of T the future was played
-	Advice   *Advice        `json:"advice"` // nil: nothing is wrong, or no command helps
+	Played   runner.Seconds `json:"played"` // how far beyond T the forecast was simulated
+	Advice   *Advice        `json:"advice"` // nil if nothing is wrong or no command helps
 }
 
 // SummaryRow is a machine, a workload or a probe with its current state.
@@ -222,22 +225,22 @@ type SummaryRow struct {
 	Note    string `json:"note"`
 }
 
-// SummaryNext is a line of NEXT.
+// SummaryNext is one entry of the forecast panel, NEXT.
 type SummaryNext struct {
-	In      *runner.Seconds `json:"in"`     // nil: the time is unknown, or it will not happen without a command
-	Object  string          `json:"object"` // node/worker-1; "": it is about several, or about none
+	In      *runner.Seconds `json:"in"`     // time until the event; nil if that is unknown or the event needs a command
+	Object  string          `json:"object"` // for example node/worker-1; "" if the entry is about several objects or none
 	What    string          `json:"what"`
-	Setting string          `json:"setting"` // that decides when it happens
-	Value   *runner.Seconds `json:"value"`   // of the setting; nil: it is not a duration
+	Setting string          `json:"setting"` // the setting that determines when the event happens
+	Value   *runner.Seconds `json:"value"`   // the value of Setting; nil if it is not a duration
 }
 
-// Advice is a command that helps, and after how long all is well.
+// Advice is a suggested repair command and the time that recovery takes.
 type Advice struct {
 	Command string          `json:"command"`
-	Well    *runner.Seconds `json:"well"` // nil: only a part of the trouble ends
+	Well    *runner.Seconds `json:"well"` // time until full recovery; nil if the command fixes only part of the problem
 }
 
-// Summarize returns what the screen says at the present of a session.
+// Summarize returns the content of the screen at the session's present time.
 func Summarize(of *session.Session) *Summary {
 	c := New(of, &Reader{})
 	c.Settle()

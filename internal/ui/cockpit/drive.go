@@ -10,17 +10,17 @@ import (
 	"ksim/internal/report/story"
 )
 
-// Reader is the person at the screen.
+// Options configure the terminal UI for a session.
 type Reader struct {
-	Past      []string           // commands of earlier sessions, oldest first; Fly adds those of this one
-	Questions []session.Question // in the order of their times
-	Greeting  string             // the first message
-	Course    Course             // nil: the session is no lesson
-	Clients   *Clients           // nil: no real client can connect
+	Past      []string           // command history, oldest first; RunOnScreen appends this session's commands
+	Questions []session.Question // questions to ask, in chronological order
+	Greeting  string             // the initial status message
+	Course    Course             // nil unless the session is a lesson
+	Clients   *Clients           // nil if real clients cannot connect
 }
 
-// ReaderOf returns the reader of a session that was just opened, and how they are greeted. asks: the scenario's
-// questions are asked.
+// OptionsFor returns the options, including the greeting, for a newly opened session. If askQuestions is set, they
+// include the scenario's questions.
 func ReaderOf(s *session.Session, asks bool) *Reader {
 	r := &Reader{}
 	var unfit []error
@@ -42,36 +42,36 @@ func ReaderOf(s *session.Session, asks bool) *Reader {
 	return r
 }
 
-// ErrInterrupted says that a signal has ended the session.
+// ErrInterrupted means that a signal ended the session.
 var ErrInterrupted = errors.New("interrupted")
 
-// Drive lets the reader use a cockpit until they quit. events are what they do, which on handles; show draws. Its error
-// is ErrInterrupted.
+// RunEventLoop runs the UI until the user quits. It passes each input event to on, and calls show to draw. It returns
+// ErrInterrupted if a signal arrives.
 func Drive[Event any](c *Cockpit, events <-chan Event, told <-chan os.Signal, on func(Event), show func()) error {
 	c.redraw = show
-	var began, pressed time.Time // of the last frame; of the last event
+	var began, pressed time.Time // when the last frame began, and when the last input event arrived
 	late := func() bool { return len(events) > 0 || time.Since(began) > frameTime }
 	for prepared := false; !c.over; {
 		show()
 		var next <-chan time.Time
 		switch {
-		case c.clients != nil: // they are answered between two frames
+		case c.clients != nil: // serve real clients between frames
 			c.serve(map[bool]time.Duration{true: 2 * frameTime, false: frameTime}[prepared],
 				func() bool { return len(events) > 0 })
 			next = time.After(0)
 		case c.moving():
 			next = time.After(frameTime - time.Since(began))
-		case prepared: // the screen changes only after an event
+		case prepared: // idle: the screen changes only after an input event
 		case c.at < c.session.Now():
-			const looking = 300 * time.Millisecond // chosen: longer than between two keys while one looks for a time
+			const looking = 300 * time.Millisecond // A heuristic: longer than the gap between key presses while scrubbing through time.
 			next = time.After(looking - time.Since(pressed))
 		default:
-			next = time.After(time.Millisecond) // a browser brings no events while something else can run
+			next = time.After(time.Millisecond) // yield briefly: a browser delivers no events while any goroutine is runnable
 		}
 		select {
 		case e := <-events:
 			on(e)
-			for len(events) > 0 && !c.over { // one drawing for several events
+			for len(events) > 0 && !c.over { // handle all queued events before redrawing
 				on(<-events)
 			}
 			prepared, pressed = false, time.Now()
@@ -88,17 +88,17 @@ func Drive[Event any](c *Cockpit, events <-chan Event, told <-chan os.Signal, on
 	return nil
 }
 
-// Over reports whether the reader has quit.
+// HasQuit reports whether the user has quit.
 func (c *Cockpit) Over() bool { return c.over }
 
-// Mouse turns the wheel "up" or "down", or clicks if that is "". While something is typed, only the keys at the foot
-// can be clicked.
+// Mouse handles a wheel event ("up" or "down"), or a click if wheel is "". During text input, only the key hints in the
+// footer are clickable.
 func (c *Cockpit) Mouse(x, y int, wheel string) {
 	switch {
 	case c.typing != "" && (y < c.height-1 || wheel != ""):
 	case wheel != "":
 		c.Key(wheel)
-		for i := 0; i < 2 && c.page != nil && c.page.selected() == nil; i++ { // a text moves by three lines
+		for i := 0; i < 2 && c.page != nil && c.page.selected() == nil; i++ { // plain text scrolls three lines per wheel step
 			c.Key(wheel)
 		}
 	default:
@@ -109,13 +109,13 @@ func (c *Cockpit) Mouse(x, y int, wheel string) {
 	}
 }
 
-// Piece is a text of one tone.
+// Span is a run of text with a single tone.
 type Piece struct {
 	Tone story.Tone
 	Text string
 }
 
-// Pieces draws the current state, and returns its lines.
+// RenderSpans draws the current state and returns each screen line as spans.
 func (c *Cockpit) Pieces(width, height int) (lines [][]Piece) {
 	for row := range slices.Chunk(c.draw(width, height).cells, width) {
 		var line []Piece
@@ -130,24 +130,24 @@ func (c *Cockpit) Pieces(width, height int) (lines [][]Piece) {
 	return lines
 }
 
-// Copied returns what was copied for use elsewhere since the last call; "": nothing.
+// TakeClipboard returns and clears the text that was copied since the last call, or "" if there is none.
 func (c *Cockpit) Copied() (text string) {
 	text, c.copied = c.copied, ""
 	return text
 }
 
-// Type runs a command, whatever is on the screen.
+// Type runs a command, regardless of the current view.
 func (c *Cockpit) Type(command string) {
 	c.page, c.typing = nil, ""
 	c.Paste(command)
 	c.Key("enter")
 }
 
-// Link names the time shown, as m copies it.
+// Link returns the link to the moment shown, as copied by the m key.
 func (c *Cockpit) Link() string { return c.session.Link(c.at) }
 
-// Still reports whether time stands still and no command runs.
+// IsIdle reports whether time is paused and no command is running.
 func (c *Cockpit) Still() bool { return !c.moving() }
 
-// Leave ends the cockpit as if its reader had quit.
+// Close ends the UI as if the user had quit.
 func (c *Cockpit) Leave() { c.over = true }

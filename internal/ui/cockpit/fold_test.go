@@ -10,7 +10,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Names that differ only at their end stay distinct where there is no room for them.
+// Long names that differ only at the end stay distinct when they are abbreviated.
 func TestLongNamesOfMachinesStayDistinct(t *testing.T) {
 	names := []string{"worker-1", "gke-production-default-pool-4b1c9e7a-x1k2", "gke-production-default-pool-4b1c9e7a-p9qz",
 		"gke-production-default-pool-4b1c9e7b-p9qz", "ip-10-0-12-34.eu-central-1.compute.internal",
@@ -27,7 +27,7 @@ func TestLongNamesOfMachinesStayDistinct(t *testing.T) {
 		nicknames(parts).Replace("prod-frontend-node-1 prod-backend-node-1"))
 }
 
-// Many workers have a row for each zone, which says how many are in trouble now and before.
+// Many workers are collapsed into one row per zone, which shows how many have problems now and had them earlier.
 func TestManyWorkersAreFoldedByZone(t *testing.T) {
 	f := &frame{at: 100, rows: []*row{{name: "cp-1"}}}
 	run := &story.Run{}

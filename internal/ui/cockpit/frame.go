@@ -17,49 +17,50 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// frame is an immutable picture of the cluster at one time.
+// frame is an immutable snapshot of the cluster at one time, prepared for display.
 type frame struct {
 	at       time.Duration    // the time shown
-	effects  []*story.Trouble // that somebody notices, the worst first
-	faults   []*story.Trouble // of machines
-	headline []string         // one sentence, from its longest form to its shortest
+	effects  []*story.Trouble // user-visible problems, worst first
+	faults   []*story.Trouble // faults of machines
+	headline []string         // variants of the status sentence, from longest to shortest
 	wrong    bool             // the headline reports a problem
-	about    string           // the object that the headline is about; "": none
-	counts   map[string]count // of the first line: etcd, API, nodes, pods
+	about    string           // the object that the headline is about; "" for none
+	counts   map[string]count // the counters in the header line: etcd, API, nodes and pods
 	rows     []*row
-	folded   []*row         // with one for each group of workers, if there are many
-	next     []story.Coming // in the played future; with the time open: it is still so at its end
-	forecast bool           // next was played before the latest requests of real clients
+	folded   []*row         // like rows, but with each group of workers collapsed into one row if there are many
+	next     []story.Coming // the forecast; entries with the time ongoing are problems that persist at its end
+	forecast bool           // the forecast was simulated before the latest requests of real clients
 	story    []story.Scene
 	opening  []string
-	pods     []*podRow // by name, without those of kube-system
+	pods     []*podRow // pods sorted by name, excluding kube-system
 
-	short    func(text string) string // shortens long names of machines
-	run      *story.Run               // up to the time shown
-	whole    *story.Run               // further, if that is known
-	machines []truth.Machine          // as they were at the start, without the administrator's
+	short    func(text string) string // abbreviates long machine names
+	run      *story.Run               // the run up to the time shown
+	whole    *story.Run               // the run including its simulated future, if available
+	machines []truth.Machine          // the machines as they were at the start, excluding the admin machine
 	now      sim.Time
 	history  *history.History
 	etcd     truth.Etcd
 	states   *story.States
-	drill    *session.Drill // nil: this is none
+	drill    *session.Drill // nil unless the session is a drill
 }
 
-// count is a pair of numbers in the first line: nodes 6/7.
+// headerCounter is a ready/total counter in the header line, such as "nodes 6/7".
 type count struct {
 	text  string
 	wrong bool
 }
 
-// podRow is a pod as kubectl shows it, and its true state.
+// podRow holds a pod's status as kubectl shows it, and its true state.
 type podRow struct {
 	*story.PodLife
-	status string // 1/1 Running
+	status string // for example "1/1 Running"
 	really string
-	ready  bool // it can serve requests
+	ready  bool // the pod can serve requests
 }
 
-// newFrame returns the picture of a run at a time. The run may go on after that: then it also shows what comes next.
+// newFrame returns the frame of a run at the given time. If the run extends beyond that time, the frame includes a
+// forecast.
 func newFrame(whole *story.Run, at time.Duration, drill *session.Drill) *frame {
 	run := whole.Until(at)
 	f := &frame{at: at, run: run, whole: whole, now: run.Start.Add(at), history: run.History, drill: drill,
@@ -94,12 +95,12 @@ func (f *frame) on(machine string) bool {
 	return f.state(story.PowerChange, machine) == story.MachineUp
 }
 
-// those returns the sorted names of the machines or nodes that are in one of the given states.
+// namesInState returns the sorted names of the machines or nodes that are in one of the given states.
 func (f *frame) those(kind story.ChangeKind, states ...story.State) []string {
 	return f.states.Those(kind, states...)
 }
 
-// time converts a time of the trace to one since the scenario's start.
+// elapsed converts a trace time to the time since the scenario started.
 func (f *frame) time(t sim.Time) time.Duration { return max(t.Sub(f.run.Start), 0) }
 
 func short(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
@@ -108,7 +109,7 @@ func system(p *story.PodLife) bool { return strings.HasPrefix(p.Name, "pod/kube-
 
 func (f *frame) addPods() {
 	for _, p := range f.run.Pods {
-		parts := strings.Split(p.Name, "/") // pod/default/web-1
+		parts := strings.Split(p.Name, "/") // a pod name has the form pod/default/web-1
 		pod, _ := f.history.Object(api.Pods, parts[1], parts[2], f.now).(*corev1.Pod)
 		if pod == nil || !p.There() || system(p) {
 			continue
@@ -121,7 +122,7 @@ func (f *frame) addPods() {
 	slices.SortFunc(f.pods, func(a, b *podRow) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// number returns how many elements fit.
+// countFunc returns the number of elements for which fits returns true.
 func number[T any](all []T, fits func(T) bool) (n int) {
 	for _, e := range all {
 		if fits(e) {
@@ -131,7 +132,7 @@ func number[T any](all []T, fits func(T) bool) (n int) {
 	return n
 }
 
-// really returns the true state of a pod. Its machine may be off although the API says that it runs.
+// truePodState returns the true state of a pod. Its machine may be off even though the API shows it as Running.
 func (f *frame) really(pod *corev1.Pod) string {
 	if !f.states.Back(api.EventName(pod), pod.Spec.NodeName, f.now) {
 		return "OFF"
@@ -156,7 +157,7 @@ func (f *frame) count() {
 	add("nodes", len(f.those(story.NodeChange, story.NodeReady)), len(nodes), false)
 	add("pods", number(f.pods, func(p *podRow) bool { return p.ready && !p.Left() }),
 		number(f.pods, func(p *podRow) bool { return !p.Left() }), false)
-	if len(servers) == 0 { // nobody can ask
+	if len(servers) == 0 { // node status is unavailable without an API server
 		f.counts["nodes"] = count{"nodes ?", true}
 	}
 }

@@ -19,25 +19,25 @@ import (
 	"ksim/sim/hardware"
 )
 
-// row is a machine, a workload or a probe in the overview.
+// overviewRow is a machine, a workload or a probe in the overview.
 type row struct {
 	name, zone string
-	object     string   // for why and describe
-	opens      []string // the view that enter opens
-	itself     string   // the workload: deployment/default/web; object is one of its pods
+	object     string   // the object that why and describe act on
+	opens      []string // arguments of the view that Enter opens
+	itself     string   // the workload, such as deployment/default/web; object is then one of its pods
 	machine    bool
-	processes  []string              // of a machine, when all was well
-	group      string                // of workers: zone a; "": none
-	probe      *runner.TrafficResult // nil: it is none
+	processes  []string              // a machine's processes at the start of the run
+	group      string                // the worker group, such as "zone a"; "" for other rows
+	probe      *runner.TrafficResult // nil unless the row is a probe
 	strip      []segment
-	state      string // the current state
-	wide       string // the state with more details, for wide screens; "": no other
-	pods       string // names, for wide screens
+	state      string // description of the current state
+	wide       string // a more detailed state for wide screens; "" to use state
+	pods       string // pod names, shown on wide screens
 	wrong      bool
-	rank       int // rows with the lowest rank stay when there is no room for all
+	rank       int // rows with the lowest rank are kept when not all fit
 }
 
-// Which rows stay when there is no room for all.
+// Row priorities for when not all rows fit, highest first.
 const (
 	rankSelected = iota
 	rankWrong
@@ -48,14 +48,15 @@ const (
 	rankOther
 )
 
-// segment is a time in which a row had a problem.
+// segment is an interval in which a row had a problem.
 type segment struct {
 	from, to time.Duration
-	text     []string      // the longest form first
-	part     *runner.Spell // draws the share of failed requests; nil: text is drawn
+	text     []string      // label variants, longest first
+	part     *runner.Spell // a partial outage to draw as a failure-rate chart; if nil, text is drawn
 }
 
-// turns ends the last problem of a row at a time, and begins another, unless it is the same; no text: there is none.
+// setProblem ends the row's current problem at time t and starts a new one, unless it is the same. Without text, no new
+// problem starts.
 func (r *row) turns(t, end time.Duration, text ...string) {
 	if n := len(r.strip) - 1; n >= 0 && r.strip[n].to == end {
 		if slices.Equal(r.strip[n].text, text) {
@@ -70,7 +71,7 @@ func (r *row) turns(t, end time.Duration, text ...string) {
 	}
 }
 
-// during returns the problem that a row had at a time; nil: none.
+// problemAt returns the row's problem at time t, or nil.
 func (r *row) during(t time.Duration) *segment {
 	if i := slices.IndexFunc(r.strip, func(s segment) bool { return s.from <= t && t < s.to }); i >= 0 {
 		return &r.strip[i]
@@ -79,7 +80,7 @@ func (r *row) during(t time.Duration) *segment {
 }
 
 func (f *frame) addMachines() {
-	pods, changes := map[string][]*podRow{}, map[string][]story.Change{} // by machine
+	pods, changes := map[string][]*podRow{}, map[string][]story.Change{} // both keyed by machine name
 	for _, p := range f.pods {
 		if !p.Left() {
 			pods[p.Node] = append(pods[p.Node], p)
@@ -184,7 +185,7 @@ func (s *machineStatus) problem() []string {
 	return append([]string{forms[0] + ", " + fault, forms[0] + ", " + briefly(fault)}, forms...)
 }
 
-// briefly shortens the label of a fault to its first two words: "cut off", "slow disk".
+// shortFaultLabel shortens the label of a fault to its first two words, such as "cut off" or "slow disk".
 func briefly(fault string) string {
 	words := strings.Fields(fault)
 	return strings.TrimSuffix(strings.Join(words[:min(len(words), 2)], " "), ":")
@@ -192,15 +193,16 @@ func briefly(fault string) string {
 
 func ratio(is, want int) string { return fmt.Sprintf("%d/%d", is, want) }
 
-// noMember is the state of a machine whose etcd member does not run.
+// etcdDownLabel is the state shown for a machine whose etcd member is not running.
 const noMember = "etcd is down"
 
-// etcdDownOn reports whether a machine has an etcd member that does not run.
+// etcdDownOn reports whether a machine has an etcd member that is not running.
 func (f *frame) etcdDownOn(machine string) bool {
 	return slices.ContainsFunc(f.etcd.Members, func(m truth.Member) bool { return m.Machine == machine && !m.Up })
 }
 
-// serves returns what a machine is for, and that with details for wide screens. For a worker, its pods say it.
+// describeRole returns a machine's row priority, its role, and a more detailed role for wide screens. For a worker both
+// texts are empty, because its row shows its pods.
 func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
 	if f.state(story.APIServerChange, machine.Name) != story.NoState {
 		is = "control plane"
@@ -251,7 +253,7 @@ func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
 
 // addWorkloads adds a row for each workload, with the number of its ready pods.
 func (f *frame) addWorkloads() {
-	families := map[string][]*story.PodLife{} // by namespace and name
+	families := map[string][]*story.PodLife{} // pods by namespace/name of their workload
 	for _, p := range f.run.Pods {
 		kind, _, _ := strings.Cut(p.Owner, "/")
 		if system(p) || kind == "job" || kind == "" || kind == "node" {
@@ -277,12 +279,12 @@ func (f *frame) addWorkloads() {
 		}
 		steps := f.states.Tallies(pods)
 		last := steps[len(steps)-1]
-		last.T = f.now // the number of replicas may have changed after the last pod
+		last.T = f.now // the replica count may have changed since the last pod event
 		for _, is := range append(steps, last) {
 			wanted, dead := is.There, is.Ready-is.Alive
 			if then := f.workload(pods[0].Owner, namespace, name, is.T); then != nil {
 				_, _, wanted = story.PartsOf(then)
-				if _, everywhere := then.(*appsv1.DaemonSet); everywhere { // whose status does not count lost nodes
+				if _, everywhere := then.(*appsv1.DaemonSet); everywhere { // a DaemonSet's status does not count lost nodes
 					wanted = max(wanted, is.There)
 				}
 			}
@@ -301,8 +303,8 @@ func (f *frame) addWorkloads() {
 	}
 }
 
-// workload returns the workload of an owner at a time: for a ReplicaSet its Deployment, if it has one; nil: it does not
-// exist.
+// workloadAt returns the workload of a pod owner at the given time, preferring the Deployment of a ReplicaSet. It
+// returns nil if the workload does not exist.
 func (f *frame) workload(owner, namespace, name string, at sim.Time) api.Object {
 	kind, _, _ := strings.Cut(owner, "/")
 	for _, res := range map[string][]*api.Resource{"replicaset": {api.Deployments, api.ReplicaSets},
@@ -349,7 +351,8 @@ func (f *frame) addProbes() {
 	}
 }
 
-// lines returns the rows as a list, with what a filter looks at. Unless all are wanted, many workers are folded.
+// rowLines returns the rows as list lines, including the text that filters match. Large worker groups are collapsed
+// unless all is set.
 func (f *frame) lines(all bool) []line {
 	rows := f.folded
 	if all {
@@ -367,10 +370,11 @@ func (f *frame) lines(all bool) []line {
 	return lines
 }
 
-// crowd is how many workers have rows of their own. chosen: more do not fit beside the other rows.
+// maxWorkerRows is the largest number of workers that get individual rows. A heuristic: more do not fit next to the
+// other rows.
 const crowd = 24
 
-// fold makes one row of the workers of each zone, if there are many.
+// collapseWorkers collapses the workers of each zone into one row if there are many.
 func (f *frame) fold() {
 	groups := map[string][]*row{}
 	for _, r := range f.rows {
@@ -389,7 +393,7 @@ func (f *frame) fold() {
 	}
 }
 
-// together makes one row of several workers: how many of them there are, and how many were in trouble at each time.
+// groupRow returns one row for several workers, showing their number and how many had a problem at each time.
 func (f *frame) together(members []*row) *row {
 	g := &row{name: members[0].group, group: members[0].group, zone: members[0].zone, rank: rankWorker,
 		state: story.Count(len(members), "node")}
@@ -413,13 +417,13 @@ func (f *frame) together(members []*row) *row {
 	return g
 }
 
-// nicknames shortens long names of machines to their first word and their end, which is as long as it takes to tell
-// them apart: gke-..9e7a-p9qz.
+// newNameShortener returns a replacer that abbreviates long machine names to their first word and a suffix just long
+// enough to be unique, as in gke-..9e7a-p9qz.
 func nicknames(machines []truth.Machine) *strings.Replacer {
-	const long, longest = 16, 63 // chosen: what a row has room for at 80 columns; RFC 1123: of a host's name
+	const long, longest = 16, 63 // 16 is an estimate of what fits in a row at 80 columns; 63 is the RFC 1123 limit for a host name.
 	machines = slices.Clone(machines)
 	longer := func(a, b truth.Machine) int { return len(b.Name) - len(a.Name) }
-	slices.SortFunc(machines, longer) // one name may begin another
+	slices.SortFunc(machines, longer) // longest first, because one name may be a prefix of another
 	for more := 0; ; more++ {
 		var pairs []string
 		for _, m := range machines {

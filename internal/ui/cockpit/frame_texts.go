@@ -12,7 +12,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// writeHeadline writes the sentence at the top: what is wrong, whom it hits, and until when.
+// writeHeadline sets the status sentence: what is wrong, who is affected, and until when.
 func (f *frame) writeHeadline() {
 	f.wrong = len(f.effects)+len(f.faults) > 0
 	cordoned := slices.DeleteFunc(f.those(story.CordonChange, story.NodeCordoned), func(name string) bool {
@@ -22,7 +22,7 @@ func (f *frame) writeHeadline() {
 	case len(f.effects) > 0:
 		f.headline, f.about = f.tellEffects(), f.effects[0].Object
 	case len(f.faults) > 0:
-		t := f.faults[0] // nobody has noticed it so far
+		t := f.faults[0] // a fault with no visible effect yet
 		f.headline = []string{sentence(t.Text()), sentence(t.Brief)}
 		if i := slices.IndexFunc(f.next, func(c story.Coming) bool {
 			return c.T < open && slices.Contains(t.Hosts, short(c.Object))
@@ -47,7 +47,8 @@ func (f *frame) writeHeadline() {
 	}
 }
 
-// tellEffects names the faults behind the worst effect, with all that comes from them. The longest form is the first.
+// describeEffects returns headline variants, longest first, that name the faults behind the worst effect and their
+// consequences.
 func (f *frame) tellEffects() (forms []string) {
 	worst := f.effects[0]
 	brief := []string{worst.Text(), worst.What, cmp.Or(worst.Brief, worst.What)}
@@ -70,19 +71,19 @@ func (f *frame) tellEffects() (forms []string) {
 	}
 	first := worst.Causes[0]
 	if len(causes) == 1 && first.Fault.Kind == hardware.FaultEtcdFailing && first.What != first.Brief {
-		// Why it fails says more than one of its effects.
+		// The reason for etcd's failure is more useful than one of its effects.
 		forms = append(forms, sentence(first.What))
 	}
 	for _, effect := range brief {
 		forms = append(forms, sentence(strings.Join(briefly, ", and ")+": "+effect))
 	}
-	if len(causes) > 1 { // one of them alone does not explain it
+	if len(causes) > 1 { // naming only one of several causes would mislead
 		forms = append(forms, sentence(worst.Explained()), sentence(brief[0]), sentence(brief[2]))
 	}
 	return f.reassure(append(forms, sentence(first.Brief)))
 }
 
-// reassure adds a form that ends with "Applications run on." if only the control plane is out of order.
+// noteAppsUnaffected adds a variant that says that applications keep running, if only the control plane is down.
 func (f *frame) reassure(forms []string) []string {
 	missed := func(t *story.Trouble) bool { return t.Rank == story.Users || t.Rank == story.Applications }
 	if f.effects[0].Rank != story.Everything || len(f.pods) == 0 || slices.ContainsFunc(f.effects, missed) {
@@ -91,7 +92,7 @@ func (f *frame) reassure(forms []string) []string {
 	return append([]string{forms[0] + " Applications run on."}, forms...)
 }
 
-// sentence begins with a capital letter, unless a name stands there, and ends with a full stop.
+// toSentence capitalizes text, unless it starts with a name, and appends a period.
 func sentence(text string) string {
 	word, _, _ := strings.Cut(text, " ")
 	if slices.Contains([]string{"the", "an", "all", "no", "new", "nothing", "pods"}, word) {
@@ -100,17 +101,17 @@ func sentence(text string) string {
 	return text + "."
 }
 
-// advise adds the suggested repair to the headline.
+// addAdvice adds the suggested repair to the headline.
 func (f *frame) advise(a *session.Advice) {
 	if a == nil || !f.wrong || f.drill.Hides() {
 		return
 	}
 	what := cmp.Or(a.Part, "all is well") + strings.Replace(" in "+clock(a.After), " in 0:00", " at once", 1)
-	if a.Part != "" && clock(a.After) == clock(0) { // which is so already
+	if a.Part != "" && clock(a.After) == clock(0) { // the promised part already holds, so use generic wording
 		what = "that mends a part"
 	}
 	var with []string
-	for _, form := range f.headline[:max(len(f.headline)-1, 1)] { // the last one does not say whom it hits
+	for _, form := range f.headline[:max(len(f.headline)-1, 1)] { // skip the shortest variant, which does not say who is affected
 		press := form + " Press a: " + cmp.Or(a.Summary, a.Command)
 		with = append(with, press+" ("+what+").", press+".")
 	}
@@ -119,7 +120,7 @@ func (f *frame) advise(a *session.Advice) {
 
 const never, open = story.Never, story.Never - 1
 
-// expect lists what happens next in the played future, and what is still wrong at its end.
+// buildForecast lists the upcoming events in the simulated future, and the problems that remain at its end.
 func (f *frame) expect() {
 	f.next = story.Next(f.whole, f.at)
 	played := f.whole.Duration - f.at
@@ -135,19 +136,20 @@ func (f *frame) expect() {
 		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
 			why = "needs a command"
 		}
-		if slices.ContainsFunc(now, func(n *story.Trouble) bool { return n.Object == t.Object }) { // else a line above tells
+		if slices.ContainsFunc(now, func(n *story.Trouble) bool { return n.Object == t.Object }) { // a problem that starts later already has its own forecast entry
 			f.next = append(f.next, story.Coming{T: open, What: t.Explained(), Setting: why, Rank: t.Rank})
 		}
 	}
 }
 
-// told is what happens at a time.
+// timedEntry is a block of lines with a time label.
 type told struct {
 	when  string
 	lines []story.Line
 }
 
-// lay lays out what happens in a number of lines. Each event gets a line, and the last ones get the other lines.
+// layoutEntries lays out entries within room lines. Each entry gets one line, and the remaining lines go to the last
+// entries.
 func (f *frame) lay(events []told, width, room int) []line {
 	laid, free, indent := make([][]line, len(events)), room-len(events), 0
 	for _, e := range events {
@@ -169,11 +171,11 @@ func (f *frame) lay(events []told, width, room int) []line {
 	return slices.Concat(laid...)
 }
 
-// tell lays out the end of the story in a number of lines.
+// timelineLines lays out the end of the timeline within room lines.
 func (f *frame) tell(width, room int) []line {
 	events := []told{{when: clock(0)}}
 	for _, text := range f.opening {
-		if !strings.HasPrefix(text, "(") { // a note for the printed story
+		if !strings.HasPrefix(text, "(") { // lines in parentheses are explanations for the printed report
 			events[0].lines = append(events[0].lines, story.Line{Text: text})
 		}
 	}
@@ -182,7 +184,7 @@ func (f *frame) tell(width, room int) []line {
 		if s.Step != nil {
 			command := strings.TrimSpace(s.Step.Command)
 			text := "$ " + cmp.Or(story.FirstLine(command), s.Step.Name)
-			if name := s.Step.Headline(); strings.Contains(command, "\n") && name != "" { // a longer script
+			if name := s.Step.Headline(); strings.Contains(command, "\n") && name != "" { // show the step's name instead of a multi-line script
 				text = name
 			}
 			lines = slices.Insert(lines, 0, story.Line{Tone: acted, Text: text})
@@ -198,7 +200,7 @@ func (f *frame) tell(width, room int) []line {
 func (f *frame) upcoming(width, room int) []line {
 	var next []told
 	for _, i := range layout.Foremost(room, len(f.next), func(i int) int {
-		return map[bool]int{true: -1, false: int(f.next[i].Rank)}[i == 0] // the first line always stays
+		return map[bool]int{true: -1, false: int(f.next[i].Rank)}[i == 0] // always keep the first entry
 	}) {
 		n := &f.next[i]
 		when, why := map[time.Duration]string{never: "never", open: "still", f.at: "now"}[n.T], n.Setting
@@ -206,11 +208,11 @@ func (f *frame) upcoming(width, room int) []line {
 			why += " " + story.Span(n.Value)
 		}
 		text := strings.TrimSuffix(n.What+" "+layout.Whole("("+why+")"), " ()")
-		when = layout.Pad(cmp.Or(when, "in "+clock(n.T-f.at)), len("in 0:00")) // what comes stays in its column
+		when = layout.Pad(cmp.Or(when, "in "+clock(n.T-f.at)), len("in 0:00")) // pad the label so that the descriptions line up
 		next = append(next, told{when, []story.Line{{Text: text, Tone: toneOf(n.T >= open)}}})
 	}
 	return f.lay(next, width, room)
 }
 
-// everything is more than any list or text has.
+// unlimited is larger than the length of any list or text.
 const everything = 1 << 20

@@ -15,7 +15,7 @@ import (
 	"ksim/sim/shell"
 )
 
-// binding is a key and what it does. The help pages and the foot of the screen are made from these; see keys.txt.
+// keyBinding maps keys to an action. The help pages and the footer are generated from the bindings in keys.txt.
 type binding struct{ on, keys, act, brief, does string }
 
 //go:embed keys.txt
@@ -37,7 +37,7 @@ func bindings(on string) (all []binding) {
 	return all
 }
 
-// acts has what keys do, by the names of keys.txt.
+// actions returns the key handlers, keyed by their names in keys.txt.
 func (c *Cockpit) acts() map[string]func(key string) {
 	do := func(act func()) func(string) { return func(string) { act() } }
 	return map[string]func(key string){
@@ -53,8 +53,8 @@ func (c *Cockpit) acts() map[string]func(key string) {
 	}
 }
 
-// writes reports whether a key begins a command. In a drill letters do: whoever types kubectl there and forgets the $
-// would undo and break things instead. The letters that stay keys begin no usual command.
+// startsCommand reports whether a key opens the prompt. In a drill, letters do, so that typing kubectl without the $
+// does not trigger undo or inject faults. The letters that remain shortcuts start no common command.
 func (c *Cockpit) writes(name string) bool {
 	letter := []rune(name)
 	if len(letter) != 1 || !unicode.IsLetter(letter[0]) || strings.Contains("bnqru", name) || c.typing != "" {
@@ -64,7 +64,7 @@ func (c *Cockpit) writes(name string) bool {
 	return d != nil && !d.Over && (c.page == nil || c.page.keys == "")
 }
 
-// shownKeys returns the keys that the screen names.
+// shownBindings returns the key bindings that the screen lists.
 func (c *Cockpit) shownKeys() []binding {
 	return slices.DeleteFunc(c.keysOf(), func(b binding) bool { return c.writes(b.names()[0]) })
 }
@@ -87,7 +87,7 @@ func (c *Cockpit) keysOf() []binding {
 	return bindings("text")
 }
 
-// names returns the keys of a binding by the names that Key takes.
+// keyNames returns the binding's keys under the names that Key accepts.
 func (b *binding) names() []string {
 	names := strings.FieldsFunc(b.keys, func(r rune) bool { return r == ' ' || r == '|' })
 	for i, shown := range names {
@@ -111,7 +111,7 @@ func (c *Cockpit) Key(name string) {
 	if name != "q" && name != "ctrl-c" && name != "n" {
 		c.asked = false
 	}
-	if c.list().lines == nil { // it has just been opened
+	if c.list().lines == nil { // the list was just opened and has no lines yet
 		c.refresh()
 	}
 	if c.typing == "" {
@@ -122,7 +122,7 @@ func (c *Cockpit) Key(name string) {
 	}
 	switch b := bound(c.keysOf(), name); {
 	case b != nil && c.quiz.open != nil && c.page == nil && strings.Contains(" ]e", name):
-		c.goOn() // time passes after the answer
+		c.goOn() // time cannot advance until the question is answered
 	case b != nil:
 		c.acts()[b.act](name)
 	case c.typing != "":
@@ -134,8 +134,7 @@ func (c *Cockpit) Key(name string) {
 	}
 }
 
-// footKeys are the keys at the foot of the screen. Where there is no room for all, the last one stays: it shows the
-// others.
+// footerBindings returns the key hints for the footer. If not all fit, the last one is kept, because it opens the help.
 func (c *Cockpit) footKeys() []binding {
 	fits := map[string]func() bool{
 		"goOn":      func() bool { return c.quiz.goesOn() || c.course != nil && !c.session.Drill.Hides() },
@@ -173,14 +172,14 @@ func (c *Cockpit) help() {
 	}}
 }
 
-// textInput is an editable text of one or several lines, with a history.
+// textInput is a single- or multi-line text editor with a history.
 type textInput struct {
 	text  []rune
-	at    int // of the cursor
+	at    int // cursor position, in runes
 	past  []string
-	back  int      // how many commands back in the past; 0: a new one
-	draft string   // the new one meanwhile
-	words []string // possible completions
+	back  int      // number of entries back in the history; 0 for the new command
+	draft string   // the new command, saved while browsing the history
+	words []string // completion candidates
 }
 
 func (l *textInput) set(text string) { l.text, l.at, l.words = []rune(text), len([]rune(text)), nil }
@@ -195,7 +194,7 @@ func (l *textInput) remember(command string) {
 	}
 }
 
-// recall goes back to earlier commands, or forth to later ones and the new one: to the next that contains some text.
+// recall moves backward (way 1) or forward (way -1) through the history to the next entry that contains part.
 func (l *textInput) recall(way int, part string) {
 	all := append(slices.Clone(l.past), l.draft)
 	for back := l.back + way; back >= 0 && back < len(all); back += way {
@@ -207,13 +206,13 @@ func (l *textInput) recall(way int, part string) {
 	}
 }
 
-// word returns the beginning of the word before the cursor.
+// wordStart returns the offset at which the word before the cursor starts.
 func (l *textInput) word() int {
 	words := strings.TrimRightFunc(string(l.text[:l.at]), unicode.IsSpace)
 	return len([]rune(words[:strings.LastIndexFunc(words, unicode.IsSpace)+1]))
 }
 
-// key edits the line as bash does. Characters are inserted.
+// handleKey applies a bash-style editing key, or inserts a character.
 func (l *textInput) key(name string) {
 	l.words = nil
 	if l.back == 0 {
@@ -224,7 +223,7 @@ func (l *textInput) key(name string) {
 	end, before, after := len(l.text), max(l.at-1, 0), min(l.at+1, len(l.text))
 	cuts := map[string][2]int{"backspace": {before, l.at}, "delete": {l.at, after}, "ctrl-u": {0, l.at},
 		"ctrl-k": {l.at, end}, "ctrl-w": {l.word(), l.at},
-		"left": {before, before}, "right": {after, after}, "home": {0, 0}, "end": {end, end}} // these cut nothing
+		"left": {before, before}, "right": {after, after}, "home": {0, 0}, "end": {end, end}} // empty ranges only move the cursor
 	if part, cuts := cuts[name]; cuts {
 		l.text, l.at = slices.Delete(l.text, part[0], part[1]), part[0]
 	} else if way := map[string]int{"up": 1, "down": -1, "ctrl-r": 1}[name]; way != 0 {
@@ -241,7 +240,7 @@ func (c *Cockpit) complete() {
 	if l.words = nil; len(words) == 0 {
 		return
 	}
-	common, last := slices.Min(words), slices.Max(words) // what both begin with, all of them do
+	common, last := slices.Min(words), slices.Max(words) // the common prefix of the smallest and largest word is common to all
 	for !strings.HasPrefix(last, common) {
 		common = strings.ToValidUTF8(common[:len(common)-1], "")
 	}
@@ -266,22 +265,22 @@ func (c *Cockpit) askFilter() {
 	c.line.words = []string{"text or regular expression; a ! before it hides what matches"}
 }
 
-// keep ends the typing of a filter. A key that moves in the list does so at once.
+// acceptFilter ends filter input. A navigation key also takes effect in the list.
 func (c *Cockpit) keep(key string) {
 	if c.typing = ""; key != "enter" {
 		c.Key(key)
 	}
 }
 
-// edit changes the typed text. A filter works at once.
+// editInput applies a key to the text being typed. A filter takes effect immediately.
 func (c *Cockpit) edit(key string) {
 	if c.line.key(key); c.typing == "filter" {
 		*c.filter() = string(c.line.text)
 	}
 }
 
-// enter runs the typed text: a command for the cockpit, for a drill, or for the cluster. If it is incomplete, it gets
-// another line.
+// submitInput runs the typed text as a UI command, a drill command or a cluster command. If the text is incomplete, it
+// starts a continuation line.
 func (c *Cockpit) enter() {
 	typed := string(c.line.text)
 	text := strings.TrimSpace(typed)
@@ -295,17 +294,17 @@ func (c *Cockpit) enter() {
 		return
 	}
 	c.typing = ""
-	// While a question is open, a copy of the cluster runs the command, so that the question stays right.
+	// While a question is open, commands run on a copy of the cluster so that the answer stays valid.
 	if c.quiz.open != nil || !c.session.Drill.Hides() && session.Reads(text) {
 		c.line.remember(text)
 		c.look(text)
 		return
 	}
 	c.queue, c.batch = append(c.queue, commands...), len(commands) > 1
-	c.dequeue() // Pass types the others in turn
+	c.dequeue() // Advance runs the remaining commands in turn
 }
 
-// own carries out a command for the cockpit itself, and reports whether it was one.
+// runUICommand executes a command of the UI itself, and reports whether command was one.
 func (c *Cockpit) own(command string) bool {
 	view, looks := strings.CutPrefix(command, ":")
 	word, rest, _ := strings.Cut(strings.TrimSpace(view), " ")
@@ -315,7 +314,7 @@ func (c *Cockpit) own(command string) bool {
 	if !looks && !leaves && !explains && word != "save" && word != "" {
 		return false
 	}
-	if c.typing = ""; c.page != nil && c.page.look == nil { // it would show another time
+	if c.typing = ""; c.page != nil && c.page.look == nil { // close a static page, which would show stale content
 		c.page = nil
 	}
 	c.line.remember(command)
@@ -344,14 +343,14 @@ func (c *Cockpit) dequeue() {
 	c.batch = c.batch && len(c.queue) > 0
 }
 
-// Paste inserts a pasted text. Several complete lines run at once.
+// Paste inserts pasted text. If it consists of several complete lines, they run immediately.
 func (c *Cockpit) Paste(text string) {
 	if c.typing == "filter" {
 		c.edit(story.FirstLine(text))
 		return
 	}
 	if c.typing == "" {
-		if c.Key("$"); c.typing == "" { // $ does nothing here, and the screen says so
+		if c.Key("$"); c.typing == "" { // the prompt cannot open here, and the status line says so
 			return
 		}
 	}
@@ -361,7 +360,7 @@ func (c *Cockpit) Paste(text string) {
 	}
 }
 
-// sign is what stands before a command: as in a terminal, it names the machine if that is not the administrator's.
+// promptPrefix returns the shell prompt, which names the machine unless it is the admin machine.
 func (c *Cockpit) sign() string {
 	if place := strings.TrimSpace(c.session.Place()); place != "" {
 		return "root@" + place + "# "
@@ -369,24 +368,24 @@ func (c *Cockpit) sign() string {
 	return "$ "
 }
 
-// prompt draws what is being typed, with its last line at y, and above it the possible completions.
+// drawPrompt draws the input with its last line at row y, and the completion candidates above it.
 func (c *Cockpit) prompt(y int) {
 	begin := map[string]string{"answer": "Your answer: ", "filter": "/", "prompt": c.sign()}[c.typing]
 	typed, words := string(c.line.text), c.line.words
 	if view, looks := strings.CutPrefix(typed, ":"); looks && c.typing == "prompt" {
 		if begin = ""; words == nil && !strings.Contains(view, " ") {
 			_, words = completions(c.session, typed)
-			words = words[:min(len(words), 10)] // chosen: tab shows all
+			words = words[:min(len(words), 10)] // A heuristic limit; Tab lists all candidates.
 		}
 	}
 	wrap := func(text string) []string {
 		return strings.Split(cells.Wrap(begin+strings.ReplaceAll(text, "\n", "\n> ")+" ", c.width-3), "\n")
 	}
 	lines, before := wrap(typed), wrap(string(c.line.text[:c.line.at]))
-	above := max(len(lines)-c.height/2, 0) // there is no room for them
+	above := max(len(lines)-c.height/2, 0) // number of leading lines that do not fit
 	top := y - len(lines) + above + 1
 	c.cover(y, strong, lines[above:]...)
-	c.choose(layout.Width(before[len(before)-1]), top+len(before)-1-above, 1) // the cursor
+	c.choose(layout.Width(before[len(before)-1]), top+len(before)-1-above, 1) // draw the cursor
 	if len(words) > 0 {
 		words = layout.Wrap(strings.Join(words, layout.NBSP+" "), c.width-2)
 		if most := max(c.height/4, 1); len(words) > most {

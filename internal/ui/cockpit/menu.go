@@ -26,7 +26,7 @@ import (
 	"ksim/sim/shell"
 )
 
-// menu opens the menu of commands for the selected row, or for the marked machines.
+// openActionMenu opens the menu of commands for the selected row, or for the marked machines.
 func (c *Cockpit) menu() {
 	f, r := c.frame(), c.selected()
 	title := r.name
@@ -45,20 +45,20 @@ func (c *Cockpit) menu() {
 	c.openMenu("What to do with "+title, commands)
 }
 
-// openMenu shows commands, each with what it does.
+// openMenu shows a menu of commands with their descriptions.
 func (c *Cockpit) openMenu(title string, entries []line) {
 	c.page = &page{title: title, back: c.page, keys: "menu", look: func(_ *frame, width int) []line {
 		return aligned(slices.Clone(entries), width)
 	}}
 }
 
-// more is the end of an entry with a submenu.
+// submenuSuffix marks a menu entry that opens a submenu.
 const more = " ..."
 
-// pick types the selected command of a menu, or opens its submenu. Tab puts the command into the prompt.
+// pickMenuEntry runs the selected menu command or opens its submenu. Tab copies the command to the prompt instead.
 func (c *Cockpit) pick(key string) {
 	switch e := c.page.selected(); {
-	case e == nil: // none matches the filter
+	case e == nil: // no entry matches the filter
 	case e.act != nil:
 		e.act()
 	case len(e.more) > 0:
@@ -72,7 +72,8 @@ func (c *Cockpit) pick(key string) {
 	}
 }
 
-// atHome runs kubectl and etcdctl on the administrator's machine, also when the prompt is on another one.
+// onAdminMachine wraps kubectl and etcdctl commands in ssh, so that they run on the admin machine even if the prompt is
+// on another one.
 func (c *Cockpit) atHome(command string) string {
 	machine, _, elsewhere := strings.Cut(c.session.Place(), ":")
 	program, _, _ := strings.Cut(command, " ")
@@ -82,7 +83,7 @@ func (c *Cockpit) atHome(command string) string {
 	return "ssh admin " + printable.Quoted(command)
 }
 
-// mark puts the selected machine on side 1 of a network partition, then on side 2, then on none.
+// cyclePartitionSide moves the selected machine to side 1 of a network partition, then to side 2, then to neither.
 func (c *Cockpit) mark() {
 	r := c.selected()
 	if !r.machine {
@@ -96,7 +97,7 @@ func (c *Cockpit) mark() {
 		" is on side 2 (x: no side). b separates the sides or breaks them all."}[side]
 }
 
-// marked returns the marked machines of each side. If only one side has any, it is the first.
+// markedSides returns the marked machines of each side. If only one side has any, it is returned first.
 func (c *Cockpit) marked() (one, two []string) {
 	var sides [3][]string
 	for _, m := range c.frame().machines {
@@ -109,12 +110,12 @@ func (c *Cockpit) marked() (one, two []string) {
 }
 
 //go:embed *.txt
-var texts embed.FS // never written to
+var texts embed.FS // read-only
 
-// facts are what menus.txt and views.txt ask for.
+// templateData is the input of the templates in menus.txt and views.txt.
 type facts map[string]any
 
-// written returns the lines of a menu or of a view.
+// renderTemplate renders the named menu or view template and returns its lines.
 func (f *frame) written(name string, about facts) []string {
 	var out strings.Builder
 	t := template.New("").Funcs(story.Asked).Funcs(template.FuncMap{"acted": (*session.Session).Acted,
@@ -124,7 +125,7 @@ func (f *frame) written(name string, about facts) []string {
 		"inside":  func(lines string) string { return "- " + strings.ReplaceAll(strings.TrimSpace(lines), "\n", "\n- ") },
 		"join":    func(names []string) string { return strings.Join(names, ", ") },
 		"reasons": story.Reasons, "sends": story.Sends,
-		"member": func(machine string) string { // of etcd: the object that explains it
+		"member": func(machine string) string { // returns the object that ksim why should explain for a machine's etcd member
 			return cmp.Or(f.systemPod("etcd-"+machine), "machine/"+machine)
 		},
 		"left": func(t sim.Time) string { return fmt.Sprintf("%.1f", max(t.Sub(f.now), 0).Seconds()) },
@@ -135,7 +136,7 @@ func (f *frame) written(name string, about facts) []string {
 			return clock(t)
 		}})
 	if err := template.Must(t.ParseFS(texts, "menus.txt", "views.txt")).ExecuteTemplate(&out, name, about); err != nil {
-		panic(err) // the facts do not fit
+		panic(err) // The templates are embedded, so an error is a bug in ksim.
 	}
 	return slices.DeleteFunc(linesOf(out.String()), func(text string) bool {
 		words := strings.Fields(strings.TrimLeft(text, "- "))
@@ -143,7 +144,7 @@ func (f *frame) written(name string, about facts) []string {
 	})
 }
 
-// systemPod returns a pod of kube-system as an object; "": there is none.
+// systemPod returns the object name of a pod in kube-system, or "" if the pod does not exist.
 func (f *frame) systemPod(name string) (object string) {
 	if f.history.Object(api.Pods, "kube-system", name, f.now) != nil {
 		return "pod/kube-system/" + name
@@ -151,7 +152,7 @@ func (f *frame) systemPod(name string) (object string) {
 	return ""
 }
 
-// entries reads the lines of a menu. Headings and submenus without entries are left out.
+// parseMenu parses the lines of a rendered menu. Empty headings and submenus are dropped.
 func entries(lines []string) (all []line) {
 	var inside []string
 	for _, text := range slices.Backward(lines) {
@@ -174,7 +175,8 @@ func entries(lines []string) (all []line) {
 	return all
 }
 
-// faults returns lines with the faults of some verbs between targets, in the words of fault --help. "": of all verbs.
+// faultMenuLines returns menu lines for the given fault verbs on the targets, with the descriptions from "fault
+// --help". An empty verbs string selects all.
 func faults(verbs string, targets ...string) string {
 	var lines strings.Builder
 	for _, s := range shell.FaultsOn(targets...) {
@@ -185,7 +187,8 @@ func faults(verbs string, targets ...string) string {
 	return lines.String()
 }
 
-// faultsNow returns lines with the faults of a target that have an effect in the current state of its machines.
+// applicableFaults returns menu lines for the faults that would have an effect on a target, given the current state of
+// its machines.
 func (f *frame) faultsNow(target string, machines []string) string {
 	var anyOn, anyOff, anyFault bool
 	for _, m := range machines {
@@ -212,7 +215,7 @@ func (f *frame) faultsNow(target string, machines []string) string {
 	return faults(strings.Join(verbs, " "), target)
 }
 
-// commandsFor returns the menu of a row, and the facts for it.
+// menuFor returns the name of a row's menu template and the data for it.
 func (f *frame) commandsFor(r *row) (template string, about facts) {
 	switch {
 	case r.machine:
@@ -236,7 +239,7 @@ func (f *frame) commandsFor(r *row) (template string, about facts) {
 	return "none", nil
 }
 
-// named returns the names of the machines that fit.
+// machineNames returns the names of the machines for which fits returns true.
 func (f *frame) named(fits func(m truth.Machine) bool) (names []string) {
 	for _, m := range f.machines {
 		if fits(m) {
@@ -246,7 +249,7 @@ func (f *frame) named(fits func(m truth.Machine) bool) (names []string) {
 	return names
 }
 
-// zone returns the facts about a zone; "": there is none.
+// zoneData returns the template data for a zone, or nil if name is empty.
 func (f *frame) zone(name string) facts {
 	if name == "" {
 		return nil
@@ -255,7 +258,7 @@ func (f *frame) zone(name string) facts {
 	return facts{"Name": name, "Inside": inside, "Outside": strings.Join(f.outside(inside), ",")}
 }
 
-// outside names all other machines, by zone if a whole zone is outside.
+// otherMachines returns all machines that are not in inside, naming a whole zone as zone/NAME where possible.
 func (f *frame) outside(inside []string) (all []string) {
 	for _, m := range f.machines {
 		name := "zone/" + m.Zone
@@ -271,14 +274,14 @@ func (f *frame) outside(inside []string) (all []string) {
 	return all
 }
 
-// behind returns the facts about what a probe depends on: an API server, or a Service with one of its pods.
+// probeData returns the template data for what a probe depends on: an API server, or a Service and one of its pods.
 func (f *frame) behind(t *runner.TrafficResult) facts {
 	about := facts{"From": strings.TrimPrefix(t.From, "admin"), "OfAPI": t.Service == "",
-		"Balancers": f.named(func(m truth.Machine) bool { // not the proxy that a node has for itself
+		"Balancers": f.named(func(m truth.Machine) bool { // excludes node-local proxies
 			return slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kube-proxy") ||
 				len(m.Addresses) > 0
 		})}
-	parts := strings.Split("default/"+strings.Split(t.Service, ":")[0], "/") // of shop/web:80
+	parts := strings.Split("default/"+strings.Split(t.Service, ":")[0], "/") // t.Service has the form shop/web:80, with optional namespace and port
 	namespace, name := parts[len(parts)-2], parts[len(parts)-1]
 	service, ok := f.history.Object(api.Services, namespace, name, f.now).(*corev1.Service)
 	if !ok {
@@ -296,9 +299,9 @@ func (f *frame) behind(t *runner.TrafficResult) facts {
 	return about
 }
 
-// ofPod returns the facts about a pod and its workload.
+// podData returns the template data for a pod and its workload.
 func (f *frame) ofPod(p *story.PodLife) facts {
-	parts := strings.Split(p.Name, "/") // pod/default/web-1
+	parts := strings.Split(p.Name, "/") // a pod name has the form pod/default/web-1
 	namespace := parts[1]
 	about := facts{"Pod": parts[2], "In": session.In(namespace)}
 	w := f.workload(p.Owner, namespace, p.Family(), f.now)

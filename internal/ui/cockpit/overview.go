@@ -46,7 +46,7 @@ func (c *Cockpit) drawPage(p *page) {
 
 func (c *Cockpit) head(f *frame) {
 	now := clock(f.at)
-	if c.speed < realTime || c.at == c.stepped && c.at > 0 { // events follow each other within milliseconds
+	if c.speed < realTime || c.at == c.stepped && c.at > 0 { // show milliseconds in slow motion and when single-stepping
 		now = story.Milliseconds(f.at)
 	}
 	if f.run.Dated {
@@ -58,7 +58,7 @@ func (c *Cockpit) head(f *frame) {
 	x := c.text(1, 0, strong, f.run.Name+"  "+now)
 	x = c.text(x+2, 0, acted, c.State())
 	end := c.width - 1
-	for _, what := range []string{"pods", "nodes", "API", "etcd"} { // what does not fit is left out
+	for _, what := range []string{"pods", "nodes", "API", "etcd"} { // counters that do not fit are omitted
 		n := f.counts[what]
 		if end -= len(n.text); end <= x {
 			break
@@ -74,16 +74,16 @@ func (c *Cockpit) head(f *frame) {
 	c.text(1, 1, cmp.Or(toneOf(f.wrong), good), cmp.Or(longestOf(forms, c.width-2), clip(last, c.width-2)))
 }
 
-// clock writes a time in whole seconds. An event just before 0:45 is at 0:45, too.
+// formatClock formats a time in whole seconds. It rounds first, so that an event just before 0:45 is shown at 0:45.
 func clock(t time.Duration) string { return story.Clock(t.Round(100 * time.Millisecond)) }
 
-// longestOf returns the first of several forms of a text that fits; "": none does.
+// firstFitting returns the first variant of a text that fits in width, or "" if none does.
 func longestOf(forms []string, width int) string {
 	wide := func(text string) bool { return layout.Width(text) > width }
 	return append(slices.DeleteFunc(slices.Clone(forms), wide), "")[0]
 }
 
-// foot draws the prompt, a message or the filter, and the keys.
+// drawFooter draws the prompt, status message or filter, and the key hints.
 func (c *Cockpit) foot() {
 	y, x := c.height-foot, 1
 	switch filter := *c.filter(); {
@@ -95,7 +95,7 @@ func (c *Cockpit) foot() {
 	case filter != "":
 		c.text(x, y, dim, "/"+filter+"   only matching lines are shown; esc shows all")
 	case c.session.Shell().Nested():
-		const more = 20 // columns on the right, for the number of lines below
+		const more = 20 // columns reserved on the right for the "more lines" count
 		c.text(x, y, acted, longestOf([]string{c.sign() + " commands run here; exit leads back", c.sign()}, c.width-more))
 	}
 	for _, b := range c.footKeys() {
@@ -106,7 +106,7 @@ func (c *Cockpit) foot() {
 }
 
 func (c *Cockpit) overview(f *frame) {
-	const top = 2 // lines above
+	const top = 2 // number of header lines
 	y, end := top+1, c.height-foot
 	s := c.columnsOf(f)
 	c.axis(top, s, f)
@@ -120,7 +120,7 @@ func (c *Cockpit) overview(f *frame) {
 	}
 	y = c.drawRows(s, y, end-y-panes)
 	if c.height >= 28 {
-		y++ // an empty line
+		y++ // leave a blank line
 	}
 	left := box{1, y, c.width - 2, end - y}
 	c.panes = []*list{c.rows, c.past}
@@ -143,10 +143,10 @@ func (c *Cockpit) overview(f *frame) {
 	c.sidePanes(f, left)
 }
 
-// drawRows draws the rows for which there is room, summarises the others, and returns the line below.
+// drawRows draws the rows that fit, summarizes the rest, and returns the next free line.
 func (c *Cockpit) drawRows(s columns, y, room int) int {
 	lines := c.rows.lines
-	if lines[0].row == nil { // nothing matches the filter
+	if lines[0].row == nil { // no row matches the filter
 		c.text(1, y, lines[0].tone, lines[0].text)
 		return y + 1
 	}
@@ -167,7 +167,7 @@ func (c *Cockpit) drawRows(s columns, y, room int) int {
 	for _, i := range shown {
 		c.row(y, s, lines[i].row, c.pane == c.rows && i == c.rows.at)
 		c.spot(box{0, y, c.width, 1}, func(int) { c.click(c.rows, i) })
-		c.spot(box{s.name, y, s.cells, 1}, func(x int) { // this time is shown
+		c.spot(box{s.name, y, s.cells, 1}, func(x int) { // a click on the timeline strip jumps to that time
 			c.pane, c.rows.at, c.at = c.rows, i, min(max(s.begins(x+1), 0), c.session.Now())
 		})
 		if y++; lines[i].row.wrong {
@@ -185,7 +185,7 @@ func (c *Cockpit) drawRows(s columns, y, room int) int {
 	return y + 1
 }
 
-// sidePanes draws NEXT, and below it SO FAR. In a drill, the task stands above both.
+// drawSidePanes draws the forecast (NEXT) and below it the timeline (SO FAR). In a drill, the task is drawn above both.
 func (c *Cockpit) sidePanes(f *frame, b box) {
 	section := func(title string, lines []line) {
 		c.text(b.x, b.y, strong, clip(title, b.width))
@@ -232,22 +232,22 @@ func (c *Cockpit) nextPane() {
 type page struct {
 	list
 	title string
-	back  *page    // that it was opened from; nil: the overview
-	text  []string // the output of a command, or another text
-	live  bool     // a running command may add lines
+	back  *page    // the page that this one was opened from; nil for the overview
+	text  []string // command output or other static text
+	live  bool     // a running command may append lines
 
-	look func(f *frame, width int) []line // makes the lines for the time shown; nil: they are those of text
-	tell func(at time.Duration) string    // makes the text for another time, which takes a while; nil: it stays
-	of   time.Duration                    // the time that tell has used
-	wide int                              // the width that it has used
+	look func(f *frame, width int) []line // builds the lines for the time shown; if nil, text is used
+	tell func(at time.Duration) string    // slowly regenerates text for another time; nil if the text is fixed
+	of   time.Duration                    // the time that generate was last called with
+	wide int                              // the screen width at that call
 
-	cut  int    // lines at the foot that show what is cut in the selected line
-	keys string // what its keys are for: help, a menu, a lesson; "": its lines say it
+	cut  int    // number of lines reserved at the bottom for the selected line's truncated text
+	keys string // key binding context ("help", "menu" or "lesson"); if "", it is derived from the content
 }
 
-const pageTop, foot = 4, 2 // lines above the text of a page, and below everything else
+const pageTop, foot = 4, 2 // number of lines above a page's text, and at the bottom of the screen
 
-// refresh brings the lines of the page or of the overview to the time shown.
+// refresh updates the lines of the page or the overview for the time shown.
 func (c *Cockpit) refresh() *frame {
 	f, p := c.frame(), c.page
 	if p == nil {
@@ -269,7 +269,7 @@ func (c *Cockpit) refresh() *frame {
 	return f
 }
 
-// leave goes one step back: it ends what is being typed, a filter, the way to a goal, a command, or the page.
+// escape backs out one level: it cancels text input, a filter, a fast-forward or a command, or closes the page.
 func (c *Cockpit) leave(key string) {
 	switch filter := c.filter(); {
 	case c.typing == "prompt":
@@ -287,7 +287,7 @@ func (c *Cockpit) leave(key string) {
 	}
 }
 
-// columns has the widths of a row's columns, and the time of each cell of its strip.
+// rowLayout holds the column widths of the overview rows, and the time scale of their timeline strips.
 type columns struct {
 	name, zone, cells, state int
 	step, end                time.Duration
@@ -301,7 +301,7 @@ func (c *Cockpit) columnsOf(f *frame) columns {
 		}
 	}
 	s.zone = max(min(s.zone, c.width/12), 1)
-	s.name = min(s.name, c.width/5) + s.zone + 3 // with the mark before the name, and the zone behind it
+	s.name = min(s.name, c.width/5) + s.zone + 3 // includes the selection marker and the zone column
 	switch {
 	case c.width < 70:
 		s.state = 18
@@ -313,8 +313,8 @@ func (c *Cockpit) columnsOf(f *frame) columns {
 	return s
 }
 
-// step returns the time of each cell of a strip. All of them show the time since a little before the first problem, but
-// at most ten minutes.
+// cellDuration returns the time that one cell of a timeline strip covers. The strip spans from shortly before the first
+// problem to now, but at most ten minutes.
 func (f *frame) step(cells int) time.Duration {
 	const most = 10 * time.Minute
 	first := max(f.at-time.Minute, 0)
@@ -397,18 +397,18 @@ func (c *Cockpit) row(y int, s columns, r *row, selected bool) {
 	}
 }
 
-// shares draws the share of failed requests as a column in each cell.
+// failureRateChart draws the share of failed requests as one bar per cell.
 func (s *columns) shares(p *runner.Spell, from, to int) string {
 	heights, text := []rune("·▁▂▃▄▅▆▇█"), ""
 	for x := from; x < to; x++ {
 		sent, failed := p.Between(max(s.begins(x), p.From), s.begins(x+1)-1)
-		sent = max(sent, 1) // without requests, none failed
+		sent = max(sent, 1) // avoid dividing by zero if no requests were sent
 		text += string(heights[(failed*(len(heights)-1)+sent-1)/sent])
 	}
 	return text
 }
 
-// otherTry draws the strip of the other try: the first problem at each time, with the longest text first.
+// drawOtherAttempt draws the timeline strip of the other attempt, showing the first problem at each time.
 func (c *Cockpit) otherTry(y int, s columns, other *frame) {
 	r := row{name: "other", state: longestOf([]string{"your other try: t shows it, = compares both",
 		"your other try: press t", "other try: t"}, s.state-2)}
@@ -425,7 +425,7 @@ func (c *Cockpit) otherTry(y int, s columns, other *frame) {
 		r.turns(s.begins(x), s.end, forms...)
 	}
 	c.row(y, s, &r, false)
-	if played := max(s.x(other.at), 0); played < s.cells { // it was not played further
+	if played := max(s.x(other.at), 0); played < s.cells { // blank the part that the other attempt never reached
 		c.text(s.name+played, y, plain, strings.Repeat(" ", s.cells-played))
 	}
 }

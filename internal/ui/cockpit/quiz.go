@@ -12,30 +12,30 @@ import (
 	"ksim/internal/teach/learn"
 )
 
-// quiz has the questions of a scenario. Each is asked before its step, and answered when the run has shown the answer.
-// Until then, the screen does not say what comes.
+// quiz tracks the questions of a scenario. Each is asked before its step, and its answer is revealed once the run has
+// shown it. Until then, the forecast is hidden.
 type quiz struct {
-	left    []session.Question  // in the order of their times
-	open    *session.Question   // it was asked, and time stands still; nil: none
-	waiting []*session.Question // for the run to show the right answer
-	right   int                 // answers
-	of      int                 // questions that were answered
+	left    []session.Question  // questions not yet asked, in chronological order
+	open    *session.Question   // the question being asked, while time is paused; nil if there is none
+	waiting []*session.Question // answered questions whose outcome the run has not shown yet
+	right   int                 // number of correct answers
+	of      int                 // number of questions answered
 }
 
-// Course leads from one lesson to the next.
+// Course supplies a sequence of lessons to the UI.
 type Course interface {
-	Heading() string                 // of the current lesson
-	Coming() string                  // says what comes after it
-	Answered(ask string, right bool) // is told of each answer
-	// Next closes the session of the current lesson, and opens the next. nil: there is none.
+	Heading() string                 // returns the heading of the current lesson
+	Coming() string                  // describes what follows the current lesson
+	Answered(ask string, right bool) // records an answer
+	// Next closes the current lesson's session and opens the next one. It returns nil if there is none.
 	Next() (*session.Session, []session.Question)
 }
 
-// goesOn reports whether a question or an answer is left.
+// inProgress reports whether any question remains to be asked or resolved.
 func (q *quiz) goesOn() bool { return q.open != nil || len(q.left)+len(q.waiting) > 0 }
 
-// asks returns when the next question is asked, or the next answer is shown; never: nothing is left, or waits until the
-// reader's commands are undone, because it is about the unchanged scenario.
+// nextQuizTime returns when the next question is asked or the next answer is revealed. It returns never if none is
+// left, or if the user has run commands, because the questions are about the unchanged scenario.
 func (c *Cockpit) asks() time.Duration {
 	next := never
 	if !c.quiz.goesOn() || c.session.Acted() {
@@ -50,8 +50,8 @@ func (c *Cockpit) asks() time.Duration {
 	return next
 }
 
-// secret returns the time from which on the screen does not tell what happens: that of the next question, or the
-// present until an answer is shown.
+// spoilerTime returns the time from which the screen must hide what happens: that of the next question, or the present
+// while an answer is pending.
 func (c *Cockpit) secret() time.Duration {
 	next := c.asks()
 	if c.quiz.open != nil || len(c.quiz.waiting) > 0 && next != never {
@@ -60,7 +60,7 @@ func (c *Cockpit) secret() time.Duration {
 	return next
 }
 
-// advance plays on until that time. held: a question or an answer has stopped it before.
+// advanceTo runs the simulation until the given time. held reports whether a question or answer stopped it earlier.
 func (c *Cockpit) advance(to time.Duration, enough func() bool) (held bool) {
 	stop := min(to, max(c.asks(), c.session.Now()))
 	c.session.Advance(stop, enough)
@@ -70,7 +70,7 @@ func (c *Cockpit) advance(to time.Duration, enough func() bool) (held bool) {
 	return held
 }
 
-// stop asks a question or shows an answer, if it is time for that, and reports whether it was.
+// showDueQuizItem asks a question or reveals an answer if one is due, and reports whether it did.
 func (c *Cockpit) stop() bool {
 	q, now := &c.quiz, c.session.Now()
 	if c.asks() > now {
@@ -104,7 +104,7 @@ func (c *Cockpit) question() {
 	}, line{}, line{tone: strong, text: strings.TrimSpace(q.Ask)})
 }
 
-// teach opens a page of the lesson: some lines, and below them a longer text. Enter goes on after it.
+// openLessonPage opens a lesson page with some leading lines and a longer text below. Enter continues the lesson.
 func (c *Cockpit) teach(title string, write func(io.Writer, story.Style), first ...line) {
 	c.page = &page{title: title, keys: "lesson", look: func(_ *frame, width int) []line {
 		var out strings.Builder
@@ -122,7 +122,7 @@ func (c *Cockpit) answer() {
 	reply, err := learn.Read(q.Question, text)
 	if err != nil && text != "?" {
 		c.line.set("")
-		c.line.words = []string{err.Error()} // above the prompt
+		c.line.words = []string{err.Error()} // show the error above the prompt
 		return
 	}
 	q.Answer = learn.Judge(q.Question, reply, q.Correct)
@@ -137,7 +137,8 @@ func (c *Cockpit) answer() {
 	c.goOn()
 }
 
-// lookAround leaves the question without an answer. Ctrl-C ends all questions.
+// postponeQuestion closes the question unanswered so that the user can inspect the cluster. Ctrl-C cancels all
+// questions.
 func (c *Cockpit) lookAround(key string) {
 	c.typing, c.page = "", nil
 	c.message = "Time stands still. Look at what you like; n returns to the question."
@@ -146,7 +147,7 @@ func (c *Cockpit) lookAround(key string) {
 	}
 }
 
-// goOn does what comes next in a lesson: the question, the answer, what to remember, the next lesson.
+// continueLesson performs the next step of a lesson: a question, an answer, the summary, or the next lesson.
 func (c *Cockpit) goOn() {
 	q := &c.quiz
 	if q.goesOn() && c.session.Acted() {
@@ -158,7 +159,7 @@ func (c *Cockpit) goOn() {
 		c.question()
 	case c.stop():
 	case len(q.waiting) > 0:
-		const watched = 8 * time.Second // chosen: long enough to see what happens, and short enough to wait for it
+		const watched = 8 * time.Second // Target playback time. A heuristic: long enough to follow, and short enough to wait for.
 		c.playing, c.speed = true, realTime
 		for c.virtual(watched) < next-c.at && c.speed < len(speeds)-1 {
 			c.changeSpeed(".")

@@ -18,8 +18,8 @@ import (
 	"ksim/internal/live/session"
 )
 
-// Fly shows a session on a terminal until its reader quits. It always restores the terminal. Its error comes from the
-// terminal, or is ErrInterrupted.
+// RunOnScreen shows a session on a terminal until the user quits, and always restores the terminal. It returns a
+// terminal error or ErrInterrupted.
 func Fly(s *session.Session, screen tcell.Screen, reader *Reader) error {
 	if err := screen.Init(); err != nil {
 		return err
@@ -28,7 +28,7 @@ func Fly(s *session.Session, screen tcell.Screen, reader *Reader) error {
 	screen.EnableMouse(tcell.MouseButtonEvents)
 	screen.EnablePaste()
 	told := make(chan os.Signal, 1)
-	signal.Notify(told, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // signal.Stop could block
+	signal.Notify(told, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // never stopped, because signal.Stop could block
 	events, quit := make(chan tcell.Event, 64), make(chan struct{})
 	go screen.ChannelEvents(events, quit)
 	defer close(quit)
@@ -44,12 +44,12 @@ func Fly(s *session.Session, screen tcell.Screen, reader *Reader) error {
 	return Drive(c, events, told, func(e tcell.Event) { c.On(screen, e) }, func() { c.Show(screen) })
 }
 
-// ascii stands for the characters that a terminal without Unicode does not have, as with LANG=C. The library would take
-// the terminal's own arrows, which many show as punctuation.
+// asciiFallback replaces the characters that a non-Unicode terminal lacks, as with LANG=C. tcell would use the
+// terminal's alternate character set for arrows, which many terminals show as punctuation.
 var ascii = strings.NewReplacer("·", ".", "…", "~", "✓", "+", "✗", "x", "▶", ">", "▁", "1", "▂", "2", "▃", "3",
 	"▄", "4", "▅", "5", "▆", "6", "▇", "7", "█", "8", "↑", "^", "↓", "v", "←", "<", "→", ">")
 
-// Show draws the current state.
+// Show draws the current state on the screen.
 func (c *Cockpit) Show(screen tcell.Screen) {
 	show(screen, c.draw(screen.Size()))
 	if copied := c.Copied(); copied != "" {
@@ -61,7 +61,7 @@ func show(screen tcell.Screen, s *canvas) {
 	style := tcell.StyleDefault
 	styles := map[tone]tcell.Style{strong: style.Bold(true), dim: style.Dim(true), bad: style.Foreground(tcell.ColorRed),
 		good: style.Foreground(tcell.ColorGreen), acted: style.Foreground(tcell.ColorOlive), chosen: style.Reverse(true)}
-	unicode := strings.HasPrefix(strings.ToLower(screen.CharacterSet()), "utf") // UTF-8, utf8
+	unicode := strings.HasPrefix(strings.ToLower(screen.CharacterSet()), "utf") // matches both "UTF-8" and "utf8"
 	for i, cell := range s.cells {
 		char := cmp.Or(cell.char, " ")
 		if !unicode {
@@ -72,11 +72,11 @@ func show(screen tcell.Screen, s *canvas) {
 	screen.Show()
 }
 
-// On handles an event of the terminal.
+// HandleEvent handles a terminal event.
 func (c *Cockpit) On(screen tcell.Screen, event tcell.Event) {
 	switch e := event.(type) {
 	case nil:
-		c.over = true // the terminal is gone
+		c.over = true // the terminal was closed
 	case *tcell.EventResize:
 		screen.Sync()
 	case *tcell.EventPaste:
@@ -108,19 +108,19 @@ func (c *Cockpit) On(screen tcell.Screen, event tcell.Event) {
 	}
 }
 
-// suspend stops ksim until the shell's fg continues it.
+// suspend suspends ksim until the shell resumes it with fg.
 func suspend(screen tcell.Screen) {
 	if screen.Suspend() == nil {
-		_ = exec.Command("sh", "-c", "kill -TSTP 0").Run() // the whole job, as the terminal does; fails without job control
-		_ = screen.Resume()                                // the next event reports a missing terminal
+		_ = exec.Command("sh", "-c", "kill -TSTP 0").Run() // signal the whole job, as the terminal would; fails without job control
+		_ = screen.Resume()                                // if the terminal is gone, the next event reports it
 	}
 }
 
-// nameOf returns the name that Key takes; "": the key has none.
+// keyName returns the name under which Key accepts a key event, or "" if it has none.
 func nameOf(e *tcell.EventKey) string {
 	name := strings.ToLower(tcell.KeyNames[e.Key()])
 	name = cmp.Or(map[string]string{"backspace2": "backspace", "pgup": "pageup", "pgdn": "pagedown",
-		"ctrl-j": "enter"}[name], name) // the last is Enter, if typed before the terminal was ready
+		"ctrl-j": "enter"}[name], name) // Enter arrives as Ctrl-J if it was typed before the terminal entered raw mode
 	others := strings.Fields("up down left right home end pageup pagedown enter esc tab backspace delete")
 	switch {
 	case e.Key() == tcell.KeyRune && e.Modifiers()&tcell.ModAlt == 0:

@@ -13,7 +13,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// terminal remembers whether it was restored.
+// restoreTrackingScreen records whether the terminal was restored.
 type terminal struct {
 	tcell.SimulationScreen
 	restored bool
@@ -59,7 +59,7 @@ func TestTheLineIsEditedAsInAShell(t *testing.T) {
 	}
 }
 
-// While time runs to a goal, a space that is typed belongs to the text. It stops the clock only on the overview.
+// During a fast-forward, a space typed into the prompt or filter is text. It pauses time only on the overview.
 func TestTypingDoesNotStopTheClock(t *testing.T) {
 	for _, open := range []string{"prompt", "filter"} {
 		c := &Cockpit{goal: &goal{}, canvas: newCanvas(80, 24), rows: &list{lines: []line{{}}}}
@@ -88,7 +88,7 @@ func TestASceneSaysWhomItIsAbout(t *testing.T) {
 	require.Equal(t, "3:31  worker-1  starts again", f.tell(80, 1)[0].text)
 }
 
-// Nothing that a command prints is cut at the edge of a narrow screen: on a phone, nobody could reach it.
+// Command output is wrapped instead of clipped on a narrow screen, because a phone cannot scroll sideways.
 func TestWhatDoesNotFitIsFolded(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"short", "short"},
@@ -134,7 +134,7 @@ func TestASecondWithoutRequestsHasNoShareThatFailed(t *testing.T) {
 	require.Equal(t, "·▄█", s.shares(p, 0, 3))
 }
 
-// A wide character has two cells: none is lost, and what stands behind it does not move.
+// A wide character takes two cells, is not lost, and does not shift the text after it.
 func TestWideCharactersHaveTheirPlace(t *testing.T) {
 	c := newCanvas(9, 2)
 	c.text(0, 0, plain, "日本語e\u0301 x")
@@ -142,7 +142,7 @@ func TestWideCharactersHaveTheirPlace(t *testing.T) {
 	require.Equal(t, "日本語e\u0301 x\n日本語…|\n", c.String())
 }
 
-// A new member of etcd is a learner at first: it does not vote, so it does not help when a voter is lost.
+// A new etcd member starts as a learner. It does not vote, so it does not help when a voter is lost.
 func TestALearnerDoesNotCountForTheQuorum(t *testing.T) {
 	up, all := new(story.Run).States().Voters(&truth.Etcd{Members: []truth.Member{{Name: "cp-1", Machine: "cp-1"},
 		{Name: "cp-2", Up: true, Role: "follower"}, {Name: "cp-3", Up: true, Role: "learner"}}})

@@ -12,22 +12,22 @@ import (
 	"ksim/internal/report/story"
 )
 
-// frameTime is the time between two drawings while time passes.
+// frameTime is the interval between redraws during playback.
 const frameTime = time.Second / 30
 
-// speeds are how many times as fast as real time the cluster can run.
+// speeds lists the playback speeds, as multiples of real time.
 var speeds = []float64{0.01, 0.1, 0.5, 1, 2, 5, 10, 30, 60, 120, 300, 1000, 5000}
 
-const realTime, tenfold = 3, 6 // places in speeds
+const realTime, tenfold = 3, 6 // indexes into speeds
 
-// goal is a time or a condition that is played to at full speed.
+// fastForward is a time or condition that the simulation runs to at full speed.
 type goal struct {
-	at    time.Duration // the latest time
-	holds func() bool   // checked before each event
-	what  string        // until 7:12
+	at    time.Duration // the latest time to run to
+	holds func() bool   // stop condition, checked before each event
+	what  string        // label such as "until 7:12"
 }
 
-// works reports whether a command runs, or waits for the one before it.
+// hasActiveCommand reports whether a command is running or queued.
 func (c *Cockpit) works() bool { return c.session.Busy() || len(c.queue) > 0 }
 
 func (c *Cockpit) runs() bool { return c.works() && !c.frozen }
@@ -36,7 +36,7 @@ func (c *Cockpit) moving() bool {
 	return c.quiz.open == nil && (c.playing || c.goal != nil || c.runs())
 }
 
-// State says what time does.
+// State returns the playback status shown in the header, such as "PAUSED".
 func (c *Cockpit) State() string {
 	switch {
 	case c.quiz.open != nil:
@@ -53,8 +53,8 @@ func (c *Cockpit) State() string {
 	return "PAUSED"
 }
 
-// Pass plays on for some real time, unless time is paused. It ends early when enough returns true, so that the screen
-// stays responsive.
+// Advance runs the simulation for the given wall-clock time, unless it is paused. It returns early when enough returns
+// true, to keep the screen responsive.
 func (c *Cockpit) Pass(real time.Duration, enough func() bool) {
 	if !c.moving() {
 		return
@@ -70,13 +70,13 @@ func (c *Cockpit) Pass(real time.Duration, enough func() bool) {
 		if came := g.holds(); !held && (came || c.session.Now() >= g.at) {
 			c.goal, c.message = nil, map[bool]string{false: "the condition did not hold within " + clock(longest)}[came]
 		}
-	case c.playing && !present: // a replay of what was played
+	case c.playing && !present: // replay already simulated time
 		c.at = min(c.at+c.virtual(real), c.session.Now())
-	case c.playing && c.clients != nil: // see serve
+	case c.playing && c.clients != nil: // serveClients advances time instead
 	case c.playing:
 		c.advance(c.session.Now()+c.virtual(real), enough)
-	case c.session.Busy(): // else the next command is typed below
-		lasts := 30 * real // chosen: slow enough to press ctrl-c when a drain does not end
+	case c.session.Busy(): // otherwise the next queued command is started below
+		lasts := 30 * real // A heuristic: slow enough to press Ctrl-C if a drain hangs.
 		if strings.HasPrefix(c.command, "wait") || strings.HasPrefix(c.command, "sleep") {
 			lasts = time.Hour
 		}
@@ -119,7 +119,7 @@ func (c *Cockpit) changeSpeed(key string) {
 	}
 }
 
-// goTo shows a time of what was played, or plays on to it.
+// goTo shows an already simulated time, or fast-forwards to a later one.
 func (c *Cockpit) goTo(to time.Duration) {
 	switch {
 	case to <= c.session.Now():
@@ -132,7 +132,7 @@ func (c *Cockpit) goTo(to time.Duration) {
 	}
 }
 
-// longest is the furthest goal. chosen: it takes about ten seconds.
+// maxFastForward is the longest fast-forward. A heuristic: simulating this long takes about ten seconds.
 const longest = 24 * time.Hour
 
 func (c *Cockpit) until(condition string) {
@@ -149,8 +149,9 @@ func (c *Cockpit) until(condition string) {
 	c.goal = &goal{at: c.at + longest, holds: holds, what: "until " + condition}
 }
 
-// stops returns the times at which a reader stops, in order, as far as the future is known: a second after each event
-// of the story, when its first consequences are seen. What happens within that second has no stop of its own.
+// stopTimes returns, in order, the times at which event navigation stops, as far as the future is known. Each is one
+// second after a timeline event, so that its first effects are visible. Events within that second get no stop of their
+// own.
 func (c *Cockpit) stops() []time.Duration {
 	if run := cmp.Or(c.session.Forecast(), c.session.Report()); c.stopsOf != run {
 		c.stopsOf, c.stopsAt = run, []time.Duration{0}
@@ -158,7 +159,7 @@ func (c *Cockpit) stops() []time.Duration {
 			if s.T <= c.stopsAt[len(c.stopsAt)-1] {
 				continue
 			}
-			if !s.Note { // its time is the one that somebody looked at
+			if !s.Note { // a note already marks the exact time that its author viewed
 				s.T += time.Second
 			}
 			c.stopsAt = append(c.stopsAt, s.T)
@@ -167,7 +168,7 @@ func (c *Cockpit) stops() []time.Duration {
 	return c.stopsAt
 }
 
-// jump goes to the next stop, or with [ to the one before. Time stands still there.
+// jumpToEvent goes to the next stop, or with "[" to the previous one, and pauses there.
 func (c *Cockpit) jump(key string) {
 	c.playing, c.goal = false, nil
 	if key == "[" {
@@ -185,8 +186,8 @@ func (c *Cockpit) jump(key string) {
 	}
 }
 
-// nextStop returns the first stop after the time shown; never: there is none as far as the future can be known. It
-// plays no more of the future than it needs.
+// nextStop returns the first stop after the time shown, or never if the forecast has none. It simulates only as far
+// ahead as necessary.
 func (c *Cockpit) nextStop() time.Duration {
 	for {
 		if i := slices.IndexFunc(c.stops(), func(t time.Duration) bool { return t > c.at }); i >= 0 {
@@ -228,7 +229,7 @@ func (c *Cockpit) interrupt() {
 	}
 }
 
-// follow continues the scenario after a typed command, or stops it again.
+// toggleScenarioSteps resumes the scenario's steps after a user command, or suspends them again.
 func (c *Cockpit) follow() {
 	left, coming := len(c.session.LeftBehind()), len(c.session.Coming())
 	switch {
@@ -247,7 +248,7 @@ func (c *Cockpit) follow() {
 	}
 }
 
-// flip shows the other try, or compares with it.
+// switchAttempt switches to the other attempt (key t) or compares it with the current one.
 func (c *Cockpit) flip(key string) {
 	switch other := c.session.Other(); {
 	case other == nil:

@@ -23,9 +23,9 @@ import (
 	"ksim/sim/shell/kubectl"
 )
 
-// open opens a view by the words after a colon.
+// openView opens the view named by the words typed after a colon.
 func (c *Cockpit) open(words []string) {
-	release, _ := api.ParseRelease(c.session.Report().Kubernetes) // cannot fail: the cluster runs it
+	release, _ := api.ParseRelease(c.session.Report().Kubernetes) // cannot fail, because the cluster already runs this release
 	f, look := c.frame(), map[string]func(*frame, int) []line{"machines": (*frame).machinesView,
 		"story": func(f *frame, width int) []line { return f.tell(width, everything) },
 		"etcd":  c.written, "scenario": c.written, "traffic": c.written}[words[0]]
@@ -33,7 +33,7 @@ func (c *Cockpit) open(words []string) {
 		c.page = &page{title: strings.Join(words, " "), look: look, list: list{follow: words[0] == "story"}}
 		return
 	}
-	if len(words) == 2 && f.history.Object(api.Namespaces, "", words[1], f.now) != nil { // as in k9s
+	if len(words) == 2 && f.history.Object(api.Namespaces, "", words[1], f.now) != nil { // a second word that names a namespace selects it, as in k9s
 		words = []string{words[0], "-n", words[1]}
 	}
 	if q := parseQuery(words, release); q != nil {
@@ -52,7 +52,7 @@ func (c *Cockpit) open(words []string) {
 // openRow opens the pods of a machine or of a workload, or the requests of a probe.
 func (c *Cockpit) openRow() {
 	switch r := c.selected(); {
-	case r.group != "" && !r.machine: // esc folds them again
+	case r.group != "" && !r.machine: // expand a collapsed group by filtering on it; Esc collapses it again
 		c.rows.filter = regexp.QuoteMeta(r.group) + " "
 		c.rows.at = 0
 	case len(r.opens) > 0:
@@ -64,7 +64,7 @@ func (c *Cockpit) openRow() {
 	}
 }
 
-// viewNames returns the words that can follow a colon, the most useful ones first.
+// viewNames returns the words that can follow a colon, most useful first.
 func viewNames() []string {
 	names := []string{"pods", "nodes", "deployments", "events", "leases", "machines", "etcd", "story",
 		"scenario", "traffic"}
@@ -78,7 +78,7 @@ func viewNames() []string {
 	return append(names, "until", "note", "save", "tries", "name", "clients")
 }
 
-// completions returns what the text before the cursor can end with, and the offset at which that begins.
+// completions returns the completion candidates for the text before the cursor, and the offset at which they start.
 func completions(s *session.Session, typed string) (at int, words []string) {
 	view, looks := strings.CutPrefix(typed, ":")
 	switch {
@@ -111,14 +111,14 @@ func (f *frame) machinesView(width int) []line {
 		case story.NodeDeleted:
 			node = "Deleted"
 		}
-		does := strings.TrimPrefix(joined(cmp.Or(r.wide, r.state), r.pods), "off") // as in the column POWER
+		does := strings.TrimPrefix(joined(cmp.Or(r.wide, r.state), r.pods), "off") // the POWER column already shows "off"
 		lines = append(lines, line{object: r.object, tone: toneOf(r.wrong), cells: []string{r.name, cmp.Or(r.zone, "-"),
 			power, clock(f.time(f.current(story.PowerChange, r.name).T)), node, strings.TrimSpace(does)}})
 	}
 	return aligned(lines, width)
 }
 
-// written draws the view of views.txt that the page is named after. A probe may follow.
+// templateView renders the views.txt template named by the page title, which may be followed by a probe name.
 func (c *Cockpit) written(f *frame, width int) []line {
 	name, about, _ := strings.Cut(c.page.title, " ")
 	if d := c.session.Drill; name == "scenario" && d.Hides() {
@@ -132,7 +132,8 @@ func (c *Cockpit) written(f *frame, width int) []line {
 
 var bars = regexp.MustCompile(` *\| *`)
 
-// spoken lays out the text of a view.
+// parseViewMarkup lays out the rendered text of a view. The first character of each line selects its tone, and "|"
+// separates table cells.
 func spoken(text []string, width int) (all []line) {
 	tones := map[byte]tone{'#': strong, '!': bad, '+': good, '~': dim}
 	var table []line
@@ -142,7 +143,7 @@ func spoken(text []string, width int) (all []line) {
 			table = append(table, line{tone: tones[said[0]], header: table == nil, object: cells[1], cells: cells[2:]})
 			continue
 		}
-		if len(table) > 1 { // not only its headings
+		if len(table) > 1 { // skip a table that has only a header
 			all = append(all, aligned(table, width)...)
 		}
 		if table = nil; len(said) > 1 || said != "" && all != nil {
@@ -152,22 +153,23 @@ func spoken(text []string, width int) (all []line) {
 	return all
 }
 
-// query is a kubectl get that is answered from the history, for any time.
+// getQuery is a "kubectl get" that is answered from the recorded history, for any time.
 type query struct {
 	command   string
 	resource  *api.Resource
-	namespace string // "": all
+	namespace string // "" for all namespaces
 	name      string
 	selector  labels.Selector
-	node      string // of pods; "": any
+	node      string // only pods on this node; "" for any node
 	wide      bool
 	minor     int
 }
 
-// onNode is the field selector for the pods of a node.
+// nodeFieldSelector is the prefix of the field selector for the pods of a node.
 const onNode = "spec.nodeName="
 
-// parseQuery reads the words after a colon: deploy -n shop. nil: kubectl itself has to answer.
+// parseQuery parses the words after a colon, such as "deploy -n shop". It returns nil if the query needs the full
+// kubectl.
 func parseQuery(words []string, release *api.Release) *query {
 	q := &query{resource: release.ResourceFor(words[0]), minor: release.Minor}
 	flags := pflag.NewFlagSet("get", pflag.ContinueOnError)
@@ -193,8 +195,8 @@ func parseQuery(words []string, release *api.Release) *query {
 	return q
 }
 
-// look draws the output of kubectl get at the time shown. Pods also have their true state, and a narrow screen leaves
-// out the least useful columns.
+// render lays out the output of kubectl get at the time shown. Pods get an extra column with their true state, and
+// narrow screens omit the least useful columns.
 func (q *query) look(f *frame, width int) []line {
 	objects := slices.DeleteFunc(slices.Clone(f.history.Objects(q.resource, f.now)), func(o api.Object) bool {
 		pod, is := o.(*corev1.Pod)
@@ -239,7 +241,7 @@ func (q *query) look(f *frame, width int) []line {
 	return aligned(lines, width)
 }
 
-// renewed returns the age of a lease's last renewal, and when the lease expires.
+// leaseTimes returns how long ago a Lease was renewed, and when it expires.
 func (f *frame) renewed(o api.Object) (renewed, ends string) {
 	lease := o.(*coordinationv1.Lease)
 	if lease.Spec.RenewTime == nil || lease.Spec.LeaseDurationSeconds == nil {

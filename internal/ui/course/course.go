@@ -17,9 +17,9 @@ import (
 type Course struct {
 	*cli.Streams
 	*progress
-	request cli.Request // of the first lesson
+	request cli.Request // load options for the first lesson
 	now     *lesson
-	Session *session.Session // of the current lesson; nil if none is open
+	Session *session.Session // session of the current lesson; nil if none is open
 	left    int              // number of unanswered questions
 	err     error            // why Next could not open a lesson
 }
@@ -53,7 +53,7 @@ func (c *Course) showLessons() error {
 	return c.err
 }
 
-// run shows the lessons, and then tells the learner how to continue.
+// run shows the lessons, and then prints how to continue the course.
 func (c *Course) run() error {
 	if c.now != nil {
 		if err := c.showLessons(); err != nil {
@@ -98,7 +98,7 @@ func (c *Course) Open() ([]session.Question, error) {
 	return questions, nil
 }
 
-// Leave closes the current lesson. It is recorded as finished if done is true or nothing is left to do in it.
+// CloseLesson closes the current lesson. It is recorded as finished if done is true or nothing is left to do in it.
 func (c *Course) Leave(done bool) {
 	if c.Session == nil {
 		return
@@ -112,17 +112,17 @@ func (c *Course) Leave(done bool) {
 	c.Session = nil
 }
 
-// Heading names the chapter of the lesson.
+// Heading returns the chapter title of the current lesson.
 func (c *Course) Heading() string { return c.now.chapter }
 
-// Answered remembers an answer.
+// RecordAnswer records an answer in the progress file.
 func (c *Course) Answered(ask string, right bool) {
 	c.left--
 	c.answered(c.now.scenario, ask, right)
 	c.write(c.Streams)
 }
 
-// Coming says what comes after the lesson.
+// DescribeNext describes what follows the current lesson.
 func (c *Course) Coming() string {
 	text := ""
 	if slices.ContainsFunc(c.Missed, c.now.missed) {

@@ -1,6 +1,5 @@
-// Package course implements ksim learn: lessons in the terminal UI, the marking of answers from a file, and the
-// progress file that schedules missed questions for repetition. The questions themselves are judged by
-// internal/teach/learn.
+// Package course implements ksim learn: lessons in the terminal UI, grading of answers from a file, and the progress
+// file that schedules missed questions for review. The answers themselves are checked by internal/teach/learn.
 package course
 
 import (
@@ -23,11 +22,11 @@ import (
 // Learn holds the options of `ksim learn`.
 type Learn struct {
 	cli.Request
-	Answers       string // a file with answers to mark; "-" means standard input
+	Answers       string // a file with answers to grade; "-" means standard input
 	Output, Color cli.Choice
 }
 
-// Do asks the questions in the terminal UI, or marks the answers in a file.
+// Do asks the questions in the terminal UI, or grades the answers in a file.
 func (o *Learn) Do(s *cli.Streams, args []string) error {
 	if len(args) == 0 && len(o.Set) > 0 {
 		return fmt.Errorf("--set: name the scenario to change, as in ksim learn node-failure --set %s",
@@ -71,7 +70,7 @@ func (o *Learn) reportVariant(s *cli.Streams, word string) error {
 	return nil
 }
 
-// judgeAnswers marks the answers in a file or on standard input against what happens in the run.
+// gradeAnswers checks the answers in a file or on standard input against the run.
 func judgeAnswers(s *cli.Streams, o *Learn, word string) error {
 	f, err := (&cli.Driver{Request: o.Request, Watched: true}).Play(word)
 	if err != nil {
@@ -121,11 +120,11 @@ func questionsOf(f *session.Session, word string) ([]session.Question, error) {
 	return questions, nil
 }
 
-// printAnswers prints the story of a run with the questions before their steps, and each answer after it was shown.
+// printAnswers prints a run's timeline, with each question before its step and each answer after the run has shown it.
 func printAnswers(w io.Writer, questions []session.Question, result *learn.Result, style story.Style) {
 	run, told, from := questions[0].Run, 0, time.Duration(0)
 	telling, about := story.NewTelling(w, story.Tell(run), style), *run
-	about.Title = "" // which may give the answers away
+	about.Title = "" // the title may reveal the answers
 	telling.Open(&about)
 	for i := 0; i <= len(questions); i++ {
 		now := run.Duration

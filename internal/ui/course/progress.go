@@ -14,43 +14,43 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// progress is what ksim learn remembers between runs, in a small JSON file. Problems with the file are reported as
+// progress is the state that ksim learn keeps between runs in a small JSON file. Problems with the file are reported as
 // notes and never stop the course.
 type progress struct {
 	path   string
 	today  time.Time
 	course []scenario.Chapter
-	// Scenarios that were played to the end, by name, or by path for files.
+	// Scenarios holds the completed scenarios, keyed by name, or by path for files.
 	Scenarios map[string]learnt `json:"scenarios"`
 	Missed    []missed          `json:"missed"`
 }
 
 type learnt struct {
-	Drill bool `json:"drill,omitempty"` // its drill is done, too
+	Drill bool `json:"drill,omitempty"` // the scenario's drill is also completed
 }
 
-// missed is a question that was answered wrongly. It is asked again after a day, and each correct answer triples that
-// interval.
+// missedQuestion is a question that was answered incorrectly. It is asked again after a day, and each correct answer
+// triples that interval.
 type missed struct {
 	Scenario string `json:"scenario"`
 	Ask      string `json:"ask"`
-	Due      string `json:"due"` // a date: 2026-12-24
+	Due      string `json:"due"` // review date, such as 2026-12-24
 	Days     int    `json:"days"`
 }
 
-// lesson is a part of the course: the questions of a scenario, or its drill.
+// lesson is one unit of the course: the questions of a scenario, or its drill.
 type lesson struct {
 	scenario, chapter string
-	word              string // the argument that opens it, if it has more than the name
+	word              string // the argument that opens the scenario, if it is more than the name
 	drill             bool
-	only              []string // the questions that are repeated; nil: all are asked
+	only              []string // the questions to review; nil to ask all
 }
 
 func readProgress(s *cli.Streams) *progress {
 	p := &progress{today: time.Now(), course: scenario.Course(), Scenarios: map[string]learnt{}}
 	home, err := os.UserHomeDir()
 	dir := filepath.Join(home, ".local", "state")
-	if given := s.Getenv("XDG_STATE_HOME"); filepath.IsAbs(given) { // others are to be ignored, says its specification
+	if given := s.Getenv("XDG_STATE_HOME"); filepath.IsAbs(given) { // the XDG specification says to ignore relative paths
 		dir, err = given, nil
 	}
 	if err == nil {
@@ -71,19 +71,19 @@ func readProgress(s *cli.Streams) *progress {
 }
 
 func (p *progress) write(s *cli.Streams) {
-	data, _ := json.MarshalIndent(p, "", "  ")   // cannot fail: texts and numbers
-	_ = os.MkdirAll(filepath.Dir(p.path), 0o755) // without the folder, the file cannot be written either
+	data, _ := json.MarshalIndent(p, "", "  ")   // cannot fail: the data holds only strings, numbers and booleans
+	_ = os.MkdirAll(filepath.Dir(p.path), 0o755) // a failure here is reported by the write below
 	if err := files.Replace(p.path, append(data, '\n')); err != nil {
 		s.Note("note: your progress cannot be saved: %s: %s", p.path, files.Reason(err))
 	}
 }
 
-// in returns the date that many days from today.
+// dateIn returns the date the given number of days from today.
 func (p *progress) in(days int) string { return p.today.AddDate(0, 0, days).Format(time.DateOnly) }
 
-// answered remembers an answer.
+// recordAnswer updates the review schedule for a question.
 func (p *progress) answered(scenario, ask string, right bool) {
-	const known = 30 // days. A heuristic: what is remembered after a month is known.
+	const known = 30 // in days. A heuristic: a question remembered after a month counts as learned.
 	i := slices.IndexFunc(p.Missed, func(m missed) bool { return m.Scenario == scenario && m.Ask == ask })
 	switch {
 	case i < 0 && right || i >= 0 && right && p.Missed[i].Due > p.in(0):
@@ -103,24 +103,24 @@ func (p *progress) answered(scenario, ask string, right bool) {
 	}
 }
 
-// done reports whether a lesson was played to the end.
+// isDone reports whether a lesson was completed.
 func (p *progress) done(l *lesson) bool {
 	was, played := p.Scenarios[l.scenario]
 	return played && (was.Drill || !l.drill)
 }
 
-// finish remembers that a lesson was played to the end.
+// markDone records that a lesson was completed.
 func (p *progress) finish(l *lesson) {
 	if l.only == nil {
 		p.Scenarios[l.scenario] = learnt{Drill: l.drill || p.Scenarios[l.scenario].Drill}
 	}
 }
 
-// missed reports whether a question belongs to the scenario of the lesson.
+// includes reports whether a missed question belongs to the lesson's scenario.
 func (l *lesson) missed(m missed) bool { return m.Scenario == l.scenario }
 
-// next returns the lesson that follows after, which may be nil. Questions that are due come first, then unfinished
-// lessons. It returns nil if nothing is left.
+// nextLesson returns the lesson that follows after, which may be nil. Questions due for review come first, then
+// unfinished lessons. It returns nil if nothing is left.
 func (p *progress) next(after *lesson) *lesson {
 	again := &lesson{chapter: "Again"}
 	for _, m := range p.Missed {

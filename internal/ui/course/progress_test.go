@@ -13,7 +13,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// A question that was missed returns after a day, and then after longer and longer times, until it is known.
+// A missed question is asked again after a day, and then at growing intervals until it is learned.
 func TestMissedQuestionsReturnAfterDays(t *testing.T) {
 	p := &progress{today: time.Date(2026, 12, 30, 23, 0, 0, 0, time.UTC), Scenarios: map[string]learnt{"one": {}},
 		course: []scenario.Chapter{{Lessons: []string{"one", "two"}}}}
@@ -33,7 +33,7 @@ func TestMissedQuestionsReturnAfterDays(t *testing.T) {
 	require.Empty(t, p.Missed)
 }
 
-// A damaged file is told, and the course begins again.
+// A damaged progress file is reported, and the course starts over.
 func TestProgressThatCannotBeReadIsTold(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	var notes strings.Builder

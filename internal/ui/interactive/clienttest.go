@@ -18,7 +18,7 @@ import (
 // Test holds the options of `ksim test`.
 type Test struct{ clientOptions }
 
-// Do runs a command against a fresh cluster, and then judges the scenario.
+// Do runs a command against a fresh cluster, and then checks the scenario's expectations.
 func (o *Test) Do(s *cli.Streams, args []string) error {
 	dash := s.Command.ArgsLenAtDash()
 	if dash < 0 || dash > 1 || dash == len(args) {
@@ -36,15 +36,15 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 	defer f.Close()
 	defer server.Close()
 	command.Stdin, command.Stdout, command.Stderr = s.In, cli.Exact(s.Out, false), cli.Exact(s.Err, false)
-	if s.Stdout != nil { // a pipe would hide the terminal, and keep ksim waiting for children that the command leaves
+	if s.Stdout != nil { // A pipe would hide the terminal, and keep ksim waiting for the command's leftover child processes.
 		command.Stdout = os.Stdout
 	}
 	command.Env = append(os.Environ(), server.Folder.ForTests()...)
-	_, release := s.Keys.Take() // Ctrl-C ends the command, and ksim ends with it
+	_, release := s.Keys.Take() // Ctrl-C terminates the command, and ksim exits after it
 	defer release()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
-	if !s.InTerm { // a terminal sends Ctrl-C to the command, too, and many programs skip their cleanup at a second one
+	if !s.InTerm { // A terminal already sends Ctrl-C to the command, and many programs skip their cleanup on a second one.
 		signal.Notify(signals, os.Interrupt)
 	}
 	if err := command.Start(); err != nil {
@@ -57,21 +57,21 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 	}()
 	go func() {
 		for sent := range signals {
-			_ = command.Process.Signal(sent) // it may have ended already
+			_ = command.Process.Signal(sent) // the command may have exited already
 		}
 	}()
 	server.Run(ctx, float64(o.Speed), nil)
 	server.Deliver()
 	if expired := server.Expired(); expired != nil {
 		s.Note("warning: %v", expired)
-		server.Close() // or the command would wait for its answers for ever
+		server.Close() // otherwise the command would wait forever for its responses
 	}
 	<-ctx.Done()
 	if err := o.save(s, f); err != nil {
 		return err
 	}
 	signal.Stop(signals)
-	release() // from here on, a signal ends ksim
+	release() // from here on, a signal terminates ksim
 	var failed *exec.ExitError
 	if errors.As(err, &failed) {
 		return cli.ExitStatus(statusOf(failed))

@@ -15,7 +15,7 @@ import (
 // Drill holds the options of `ksim drill`.
 type Drill struct {
 	sessionOptions
-	Session string // a file to replay instead of asking the user
+	Session string // a file to replay instead of prompting the user
 }
 
 // Do runs a drill or an exam and grades it. The commands come from the terminal, a file or standard input.
@@ -71,8 +71,8 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 	return nil
 }
 
-// shown returns the streams for the dialogue with the learner. It goes to standard error if standard output is for a
-// program.
+// dialogStreams returns the streams for interacting with the learner. They use standard error if standard output is
+// machine-readable.
 func (o *Drill) shown(s *cli.Streams) *cli.Streams {
 	shown := *s
 	if o.Output != "text" {
@@ -81,7 +81,7 @@ func (o *Drill) shown(s *cli.Streams) *cli.Streams {
 	return &shown
 }
 
-// begin prints the task of a drill and runs the learner's commands: those in typed, or from the terminal if that is
+// runPrompt prints a drill's task and runs the learner's commands, taken from typed, or from the terminal if that is
 // nil. The caller must close the session, and call release once the commands are saved.
 func (o *Drill) begin(s, shown *cli.Streams, in cli.Input, typed *drill.Session) (f *session.Session,
 	release func(), err error) {
@@ -100,7 +100,7 @@ func (o *Drill) begin(s, shown *cli.Streams, in cli.Input, typed *drill.Session)
 		return f, func() {}, nil
 	}
 
-	// Neither Ctrl-C nor closing the terminal may end the program before the commands are saved.
+	// Neither Ctrl-C nor closing the terminal may terminate ksim before the commands are saved.
 	_, release = s.Keys.Take()
 	signal.Ignore(syscall.SIGHUP)
 	s.Note("Time passes only while a command runs. Also: task, status, hint, done, help.\n")

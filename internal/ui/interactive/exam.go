@@ -13,17 +13,17 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// sitting is one attempt at an exam.
+// examAttempt is one student's attempt at an exam.
 type sitting struct {
 	*cli.Exam
 	began time.Time
-	typed *drill.Session  // the commands so far
-	file  string          // where they are saved; empty before the first save
-	notes string          // why the file is not in the current folder, if it is not
-	ended []*drill.Result // one per drill; nil if it was not started or the exam is sealed
+	typed *drill.Session  // the commands entered so far
+	file  string          // the file that the commands are saved in; empty before the first save
+	notes string          // explains why the file is not in the current folder, if it is not
+	ended []*drill.Result // one result per drill; nil if the drill was not started or the exam is sealed
 }
 
-// sit runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
+// runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
 func (o *Drill) sit(s *cli.Streams, exam *cli.Exam) error {
 	if exam.Sealed() && o.Session != "" {
 		return fmt.Errorf("--session: %s is sealed for learners; play the session with the teacher's file", exam.Name)
@@ -67,7 +67,7 @@ func (o *Drill) sit(s *cli.Streams, exam *cli.Exam) error {
 	return nil
 }
 
-// take runs drill i of the exam.
+// runDrill runs drill i of the exam.
 func (at *sitting) take(i int, o *Drill, s, shown *cli.Streams, typed *drill.Session) error {
 	f, release, err := o.begin(s, shown, at.Inputs[i], typed)
 	if err != nil {
@@ -75,7 +75,7 @@ func (at *sitting) take(i int, o *Drill, s, shown *cli.Streams, typed *drill.Ses
 	}
 	defer f.Close()
 	done := f.Drill.Played.Typed()
-	done.Seed, done.Student = nil, "" // the exam has them
+	done.Seed, done.Student = nil, "" // these are stored once, for the whole exam
 	at.typed.Drills = append(at.typed.Drills, *done)
 	at.typed.Minutes = int(time.Since(at.began).Minutes())
 	if o.Session == "" {
@@ -92,7 +92,7 @@ func (at *sitting) take(i int, o *Drill, s, shown *cli.Streams, typed *drill.Ses
 	return nil
 }
 
-// left says how much time is left, in an exam that has a limit.
+// timeLeftText describes the remaining time, or returns "" if the exam has no time limit.
 func (at *sitting) left() string {
 	left := at.Minutes - int(time.Since(at.began).Minutes())
 	switch {
@@ -106,7 +106,7 @@ func (at *sitting) left() string {
 	return fmt.Sprintf(" %d of %d minutes are left.", left, at.Minutes)
 }
 
-// keep saves what was typed so far, so that it survives a crash during the next drill.
+// save saves the commands so far, so that they survive a crash during the next drill.
 func (at *sitting) keep() error {
 	text, err := at.typed.Save()
 	if err != nil {

@@ -24,8 +24,8 @@ func scenarioOr(args []string, fallback string) string {
 	return args[0]
 }
 
-// open starts a session. If typed is not nil and the scenario is not sealed, the cluster has the Kubernetes release in
-// which those commands were typed, unless the scenario names its own.
+// open starts a session. If typed is not nil and the scenario is not sealed, the cluster runs the Kubernetes release
+// that those commands were recorded in, unless the scenario pins its own.
 func (o *sessionOptions) open(in cli.Input, typed *drill.Session) (*session.Session, error) {
 	if typed != nil && !in.Sealed() {
 		inRelease, err := typed.InItsRelease(in.Scenario)

@@ -17,7 +17,7 @@ import (
 type Play struct {
 	sessionOptions
 	Print  bool   // print one screen instead of using the terminal
-	Size   string // of the printed screen, as COLUMNSxLINES
+	Size   string // size of the printed screen, as COLUMNSxLINES
 	Listen bool   // open ports for real clients
 	Dir    string // the folder for the clients' kubeconfig
 }
@@ -27,7 +27,7 @@ const DefaultScreenSize = "80x24"
 
 // Do shows the cluster in the terminal UI, or prints one screen of it.
 func (o *Play) Do(s *cli.Streams, args []string) error {
-	o.Print = o.Print || o.Size != DefaultScreenSize || o.Output != "text" // Both flags imply --print.
+	o.Print = o.Print || o.Size != DefaultScreenSize || o.Output != "text" // --size and --output both imply --print.
 	// A heuristic: a smaller screen has no room for the status line, and no terminal is larger.
 	const minWidth, minHeight, maxWidth, maxHeight = 40, 10, 500, 200
 	var width, height int
@@ -70,7 +70,7 @@ func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Reader) 
 			s.Getenv("TERM"), err)
 	}
 	reader.Past = prompt.History()
-	_, release := s.Keys.Take() // the terminal is restored before ksim ends
+	_, release := s.Keys.Take() // claim Ctrl-C, so that the terminal is restored before ksim exits
 	err = cockpit.Fly(f, screen, reader)
 	release()
 	prompt.SaveHistory(reader.Past)

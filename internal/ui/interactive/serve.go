@@ -77,7 +77,7 @@ type Serve struct {
 	Dir string
 }
 
-// Do serves a cluster until Ctrl-C or exit.
+// Do serves a cluster until the user presses Ctrl-C or types exit.
 func (o *Serve) Do(s *cli.Streams, args []string) error {
 	f, server, err := o.listen(s, scenarioOr(args, "sandbox"), o.Dir, false)
 	if err != nil {
@@ -107,7 +107,7 @@ func (o *Serve) Do(s *cli.Streams, args []string) error {
 	server.Run(ctx, float64(o.Speed), func() {
 		screen.announce()
 		switch {
-		case pressed() || len(ended) > 0, used && f.Over() && !f.Busy(): // a step's exit does not end the cluster
+		case pressed() || len(ended) > 0, used && f.Over() && !f.Busy(): // only the user's exit stops the cluster, not one in a step
 			stop()
 		case !f.Busy():
 			used = false
@@ -129,15 +129,15 @@ func (o *Serve) Do(s *cli.Streams, args []string) error {
 	return nil
 }
 
-// transcript shows each step and typed command of a session, and below it what the command prints.
+// transcript prints each step and typed command of a session, followed by its output.
 type transcript struct {
 	streams   *cli.Streams
 	session   *session.Session
 	announced int  // number of steps shown so far
-	closed    bool // set during shutdown, when the output of commands is dropped
+	closed    bool // set during shutdown, when command output is discarded
 }
 
-// announce shows the steps that have begun since the last call.
+// announce prints the steps that have started since the last call.
 func (t *transcript) announce() {
 	for _, step := range t.session.Begun(t.announced) {
 		t.streams.Note("%s $ %s", scenario.Clock(step.T), story.FirstLine(step.Command))
@@ -153,19 +153,19 @@ func (t *transcript) Write(text []byte) (int, error) {
 	return t.streams.Err.Write(text)
 }
 
-// readCommands reads commands of the simulation until the input ends.
+// readCommands reads shell commands from standard input and sends them on typed, until the input ends.
 func readCommands(ctx context.Context, s *cli.Streams, typed chan<- string) {
 	cli.ReadInBackground()
 	for lines, begun, more := bufio.NewReader(s.In), "", true; more && ctx.Err() == nil; {
 		line, err := lines.ReadString('\n')
-		if s.InTerm && errors.Is(err, syscall.EIO) { // ksim is a background job, until the user types fg
+		if s.InTerm && errors.Is(err, syscall.EIO) { // ksim is a background job; retry until the user types fg
 			time.Sleep(200 * time.Millisecond)
 			continue
 		}
 		var commands []string
 		commands, begun = shell.Commands(begun + strings.TrimRight(line, "\r\n") + "\n")
 		more = err == nil
-		if !more && strings.TrimSpace(begun) != "" { // the shell says what is missing
+		if !more && strings.TrimSpace(begun) != "" { // pass on the incomplete command, so that the shell reports the syntax error
 			commands = append(commands, begun)
 		}
 		for _, command := range commands {

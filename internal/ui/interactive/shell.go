@@ -15,7 +15,7 @@ import (
 // Shell holds the options of `ksim shell`.
 type Shell struct {
 	sessionOptions
-	At               *time.Duration // nil: the scenario's start
+	At               *time.Duration // nil means the start of the scenario
 	Transcript, Save cli.File
 }
 
@@ -68,7 +68,7 @@ func (o *Shell) Do(s *cli.Streams, args []string) error {
 		if err != nil {
 			return fmt.Errorf("--save: %v", err)
 		}
-		if in.Dump != nil { // it needs other files, too
+		if in.Dump != nil { // the replay command also needs the cluster dump's files
 			s.Note("saved; to replay it: %s", f.Replay(o.Save.Path))
 		}
 	}

@@ -1,5 +1,5 @@
-// Package limits decides which commands run in a child process with limits on memory and processor time (see ksim help
-// limits). The limits themselves are applied by internal/host/fence.
+// Package limits decides which commands run in a child process with memory and CPU time limits (see ksim help limits).
+// The limits themselves are applied by internal/host/fence.
 package limits
 
 import (
@@ -32,7 +32,7 @@ func ForCommand() fence.Limits {
 // It then returns a cli.StatusError with the child's exit status, even if that is 0, so that the command does not run
 // again in this process. It returns nil if the command is to run here.
 func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
-	// grade limits its own workers, and the others run for as long as the user wants.
+	// grade limits its own workers, and the other commands run for as long as the user wants.
 	unlimited := []string{grading.Worker, "grade", "play", "serve", "test"}
 	if s.Stdout == nil || fence.Inside() || slices.Contains(unlimited, c.Name()) {
 		return nil
@@ -46,7 +46,7 @@ func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
 		limits.Time = 0
 	}
 	child, err := fence.Start(os.Args[1:], limits, fence.Share)
-	if err != nil { // where there are no child processes, the command runs without limits
+	if err != nil { // on platforms without child processes, the command runs without limits
 		return nil
 	}
 	err = child.Wait()

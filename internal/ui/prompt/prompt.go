@@ -1,10 +1,10 @@
-// Package prompt has somebody type commands into a session, line by line: a person on a terminal, or a script.
+// Package prompt feeds commands into a session line by line, from a user at a terminal or from a script.
 //
-// Time stands still at the prompt. It passes while a command runs: at full speed, but slowly enough to follow where the
-// command prints changes as they happen, or does not end. So a saved session replays exactly.
+// Virtual time is paused at the prompt and advances while a command runs. It normally runs at full speed, and slows
+// down for commands that watch for changes or do not finish. A saved session therefore replays exactly.
 //
-// Besides the commands of the cluster there are some of its own, such as why and save, and those of a drill. What a
-// command reads from the terminal, and what a person changes in their editor, becomes part of the session.
+// In addition to cluster commands, the prompt has built-in commands such as why and save, and those of a drill. Input
+// that a command reads from the terminal and changes made in an editor are recorded in the session.
 //
 // Start reading at Prompt.
 package prompt
@@ -32,34 +32,34 @@ import (
 	"ksim/sim/shell"
 )
 
-// Prompt is where commands are typed into a session.
+// Prompt reads commands and runs them in a session.
 type Prompt struct {
 	*cli.Streams
 	Session    *session.Session
-	Transcript io.Writer // gets all input and output, too; nil: nothing does
+	Transcript io.Writer // receives a copy of all input and output; may be nil
 
-	person  reader // nil: a script brings the commands
-	status  int    // of the latest command
-	aborted bool   // Ctrl-C was pressed while a command read from the terminal
-	warned  bool   // that leaving the shell ends the drill
+	person  reader // reads the user's input; nil if the commands come from a script
+	status  int    // exit status of the latest command
+	aborted bool   // Ctrl-C was pressed while a command was reading from the terminal
+	warned  bool   // the user was warned that exiting the shell ends the drill
 }
 
-// reader reads the lines that a person types. Its errors are io.EOF for Ctrl-D, and liner.ErrPromptAborted for Ctrl-C.
+// lineReader reads the lines that a user types. It returns io.EOF for Ctrl-D and liner.ErrPromptAborted for Ctrl-C.
 type reader interface {
 	line(prompt string) (string, error)
 }
 
-// Talk reads commands from the terminal until the user leaves or the drill is over. It fails if the terminal cannot be
-// set up.
+// RunInteractive reads commands from the terminal until the user exits or the drill is over. It fails if the terminal
+// cannot be set up.
 func (p *Prompt) Talk() error {
 	terminal, err := newTerminal(p.Session)
 	if err != nil {
 		return err
 	}
-	_, release := p.Keys.Take() // in a narrow terminal, Ctrl-C is a signal
+	_, release := p.Keys.Take() // in a narrow terminal, Ctrl-C arrives as a signal
 	defer func() {
 		SaveHistory(terminal.past)
-		_ = terminal.Close() // it is gone, or as it was
+		_ = terminal.Close() // nothing can be done if restoring the terminal fails
 		release()
 	}()
 	p.talk(terminal)
@@ -83,11 +83,11 @@ func (p *Prompt) talk(person reader) {
 			p.Note("bash: syntax error: unexpected end of file")
 			begun = ""
 			continue
-		case errors.Is(err, io.EOF) && p.Session.Shell().Nested(): // Ctrl-D leaves the innermost shell
+		case errors.Is(err, io.EOF) && p.Session.Shell().Nested(): // Ctrl-D exits the innermost shell
 			line = "exit"
 		case errors.Is(err, io.EOF) && !p.leaves():
 			continue
-		case errors.Is(err, io.EOF) && p.Session.Drill != nil: // so that whoever reads the session knows that it is whole
+		case errors.Is(err, io.EOF) && p.Session.Drill != nil: // record "done", so that the saved session is recognizably complete
 			fmt.Fprintln(p.Out)
 			line = "done"
 		case err != nil:
@@ -102,13 +102,13 @@ func (p *Prompt) talk(person reader) {
 	}
 }
 
-// Play types the lines of a script, and returns the exit status of the last command.
+// RunScript runs the lines of a script and returns the exit status of the last command.
 func (p *Prompt) Play(script []runner.Line) (status int) {
 	p.attach(nil)
 	for _, line := range script {
 		p.enter(line)
 	}
-	if p.Session.Drill != nil { // it comes by itself, and whoever reads the saved session knows that this is whole
+	if p.Session.Drill != nil { // add "done" automatically, so that the saved session is recognizably complete
 		p.Session.Enter(runner.Line{Run: "done"}, nil)
 	}
 	return p.status
@@ -122,10 +122,10 @@ func (p *Prompt) attach(typist func() (string, bool)) {
 		Stderr: p.also(cli.Exact(p.Err, p.ErrTerm)), Typist: typist}
 }
 
-// also returns a writer that writes to the transcript, too.
+// teeTranscript returns a writer that writes to both w and the transcript.
 func (p *Prompt) also(w io.Writer) io.Writer { return io.MultiWriter(w, p.Transcript) }
 
-// prompt shows the time, the machine and the directory.
+// promptText returns the prompt, which shows the time, the machine and the directory.
 func (p *Prompt) prompt() string {
 	clock := scenario.Clock(p.Session.Now())
 	if d := p.Session.Drill; d != nil {
@@ -135,7 +135,7 @@ func (p *Prompt) prompt() string {
 	return printable.Line(fmt.Sprintf("%s root@%s:%s# ", clock, machine, dir))
 }
 
-// answer reads a line for the running command.
+// readInput reads a line of standard input for the running command.
 func (p *Prompt) answer() (line string, more bool) {
 	line, err := p.person.line("")
 	if p.aborted = errors.Is(err, liner.ErrPromptAborted); err != nil {
@@ -145,7 +145,8 @@ func (p *Prompt) answer() (line string, more bool) {
 	return line + "\n", true
 }
 
-// leaves reports whether a person may leave the shell. The first time that this would end their drill, they are told.
+// confirmExit reports whether the user may exit the shell. The first time that this would end a drill, it prints a
+// warning and returns false.
 func (p *Prompt) leaves() bool {
 	if p.Session.Drill == nil || p.Session.Shell().Nested() || p.warned {
 		return true
@@ -155,7 +156,7 @@ func (p *Prompt) leaves() bool {
 	return false
 }
 
-// enter types a line, and waits until its command has ended. When the session is over, nobody types any more.
+// runLine runs a line and waits for its command to finish. Lines are ignored once the session is over.
 func (p *Prompt) enter(line runner.Line) {
 	if p.Session.Over() {
 		return
@@ -181,7 +182,7 @@ func (p *Prompt) enter(line runner.Line) {
 	tooLong := p.pace(line.Run)
 	p.Session.Enter(line, func() bool {
 		if interrupted() {
-			p.Note("") // behind the ^C that the terminal shows
+			p.Note("") // start a new line after the ^C that the terminal echoes
 			return true
 		}
 		aborted := p.aborted
@@ -194,18 +195,18 @@ func (p *Prompt) enter(line runner.Line) {
 	}
 }
 
-// firstHelp is what help prints at the prompt. It fits a terminal of 80 columns and 24 lines.
+// helpText is the output of "help" at the prompt. It fits a terminal of 80 columns and 24 lines.
 //
 //go:embed help.txt
 var firstHelp string
 
-// errUsage is returned by a word whose arguments are wrong. The prompt then shows its help.
+// errUsage is returned by a built-in command for invalid arguments. The prompt then shows the command's help.
 var errUsage = errors.New("wrong arguments")
 
-// word is a command of the prompt itself, which the steps of a scenario cannot use. It takes no virtual time.
+// builtin is a command of the prompt itself, which scenario steps cannot use. It takes no virtual time.
 type word struct {
-	help     string // its usage, and what it does
-	personal bool   // for a script, there is no such command
+	help     string // usage and description
+	personal bool   // the command is not available in scripts
 	run      func(p *Prompt, args []string) (output string, err error)
 }
 
@@ -220,7 +221,7 @@ var words = map[string]word{
   do again what undo has taken back`, true, (*Prompt).redo},
 }
 
-// answers answers the commands that are ksim's own, and reports whether it did.
+// runBuiltin runs a built-in command of the prompt or drill, and reports whether command was one.
 func (p *Prompt) answers(command string) bool {
 	fields := strings.Fields(command)
 	if len(fields) == 0 {
@@ -311,18 +312,19 @@ func (p *Prompt) redo(args []string) (string, error) {
 }
 
 const (
-	// patience is how long a command runs at full speed, in addition to the times that it names. chosen: longer than
-	// most commands take, and a small part of a drill's time limit.
+	// fullSpeedTime is how long a command runs at full speed, in addition to the durations in its arguments. A heuristic:
+	// longer than most commands take, and a small part of a drill's time limit.
 	patience = time.Minute
-	// slow is how much faster than real time it runs after that. chosen: ten minutes pass in one.
+	// throttledSpeed is the multiple of real time at which a command runs after fullSpeedTime. A heuristic: ten minutes
+	// pass in one.
 	slow = 10
-	// longest is how long a command of a script runs, in addition to the times that it names.
+	// scriptCommandTimeout is how long a script's command may run, in addition to the durations in its arguments.
 	longest = 12 * time.Hour
 )
 
-// pace lets time pass while a command runs, so that a person can follow it, and stop it. Without this, a drain that a
-// budget blocks would use up the whole time limit of a drill before anybody could press Ctrl-C. The function that it
-// returns is called after each event. true: the command has run too long, and nobody is there to stop it.
+// pace throttles virtual time while a command runs, so that the user can follow and interrupt it. Otherwise a drain
+// blocked by a PDB would use up a drill's time limit before anyone could press Ctrl-C. The returned function is called
+// after each event, and returns true if a script's command has timed out.
 func (p *Prompt) pace(command string) func() bool {
 	named, began := timesIn(command), p.Session.Now()
 	fast := patience + named // how long the command runs at full speed
@@ -334,7 +336,7 @@ func (p *Prompt) pace(command string) func() bool {
 	case session.Watches(command):
 		fast = 0
 	}
-	var since time.Time // when that was over
+	var since time.Time // wall-clock time at which throttling began
 	return func() bool {
 		more := p.Session.Now() - began - fast
 		if more < 0 {
@@ -350,7 +352,7 @@ func (p *Prompt) pace(command string) func() bool {
 			}
 		}
 		if ahead := more/slow - time.Since(since); ahead > time.Millisecond {
-			time.Sleep(min(ahead, 100*time.Millisecond)) // short sleeps, so that Ctrl-C still works
+			time.Sleep(min(ahead, 100*time.Millisecond)) // sleep briefly, so that Ctrl-C stays responsive
 		}
 		return false
 	}
@@ -361,7 +363,7 @@ var (
 	numbers = regexp.MustCompile(`(\d+)([dhms]?)`)
 )
 
-// timesIn returns the sum of the times that a command names, such as 5m in "wait 5m" and 30 s in "sleep 30". A command
+// sumDurations returns the sum of the durations in a command, such as 5m in "wait 5m" and 30s in "sleep 30". A command
 // that takes much longer is most likely waiting for something that never happens.
 func timesIn(command string) time.Duration {
 	const most = 100 * 365 * 24 * time.Hour
@@ -369,7 +371,7 @@ func timesIn(command string) time.Duration {
 	seconds := 0.0
 	for _, found := range lengths.FindAllString(command, -1) {
 		for _, number := range numbers.FindAllStringSubmatch(found, -1) {
-			n, _ := strconv.ParseFloat(number[1], 64) // a number that is too large is infinite
+			n, _ := strconv.ParseFloat(number[1], 64) // on overflow the result is +Inf, which is capped below
 			seconds += n * units[number[2]]
 		}
 	}

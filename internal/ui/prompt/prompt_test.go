@@ -17,7 +17,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// fingers type lines; "^D" is Ctrl-D.
+// scriptedReader is a lineReader that returns predefined lines. "^D" stands for Ctrl-D.
 type fingers struct{ lines []string }
 
 func (f *fingers) line(string) (string, error) {
@@ -33,7 +33,7 @@ const (
 	exam    = sandbox + "timeLimit: 5m\ngrade: [{name: on, points: 1, finally: 'machines[\"worker-1\"].up'}]\n"
 )
 
-// talk has a person type lines, and returns what they see. In the exam, they repair a cluster.
+// typeLines types lines at an interactive prompt and returns the output. With drillScenario, the session is a drill.
 func talk(t *testing.T, sc string, lines ...string) (string, *Prompt) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(sc)})
 	require.NoError(t, err)
@@ -59,7 +59,7 @@ func TestCtrlDLeavesTheInnermostShell(t *testing.T) {
 		"logout\nConnection to cp-1 closed.\nadmin\n\n", out)
 }
 
-// What was typed into a command, or changed in an editor, is part of the saved session. What was undone is not.
+// A saved session includes keyboard input and editor changes, but not undone commands.
 func TestASavedSessionReplays(t *testing.T) {
 	t.Setenv("KUBE_EDITOR", "sed -i s/first/1st/")
 	play := func(p *Prompt) *runner.Result {
@@ -81,7 +81,7 @@ func TestASavedSessionReplays(t *testing.T) {
 	assert.Equal(t, p.Session.Run.Report().Log.Digest(), play(p).Digest)
 }
 
-// Somebody who is new types help first: it must not scroll away, and must name what only ksim has.
+// New users type help first, so it must fit on one screen and list the commands that are specific to ksim.
 func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
 	out, _ := talk(t, sandbox, "help", "^D")
 	lines := strings.Split(strings.TrimSpace(out), "\n")
@@ -101,7 +101,7 @@ func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
 	assert.NotContains(t, out, "saved")
 }
 
-// A drill of half an hour is not lost by a slip: the first Ctrl-D at its prompt only says what the next one does.
+// The first Ctrl-D in a drill only prints a warning, so that a slip does not end a long drill.
 func TestCtrlDEndsADrillTheSecondTime(t *testing.T) {
 	out, p := talk(t, exam, "^D", "ssh cp-1", "^D", "hostname", "^D", "^D")
 	assert.Contains(t, string(p.Session.Save()), "- done\n", "who reads the session knows that it is whole")
@@ -111,7 +111,7 @@ func TestCtrlDEndsADrillTheSecondTime(t *testing.T) {
 	assert.Equal(t, 2, strings.Count(out, "That ends the drill"))
 }
 
-// Nobody types any more when the time is up, not even in the middle of a command.
+// The time limit ends a drill even in the middle of a command, and no more input is read.
 func TestTheTimeLimitEndsTheDrillOfAPerson(t *testing.T) {
 	out, p := talk(t, exam, "why node/worker-1", "sleep 280", "status", "sleep 60; echo late")
 	assert.Contains(t, out, "why does not work in a drill")
@@ -120,7 +120,7 @@ func TestTheTimeLimitEndsTheDrillOfAPerson(t *testing.T) {
 	assert.Equal(t, "5:00 of 5:00 root@admin:~# ", p.prompt())
 }
 
-// A command may take the times that it names before ksim takes it for one that never ends.
+// The durations in a command's arguments extend how long it may run before ksim treats it as hung.
 func TestCommandsNameHowLongTheyTake(t *testing.T) {
 	for command, want := range map[string]time.Duration{
 		"kubectl delete pod web-7c-5s87c":                      0,

@@ -12,11 +12,11 @@ import (
 	"ksim/internal/report/printable"
 )
 
-// terminal is a reader with line editing, completion with tab, and a history that ctrl-r searches.
+// terminal is a lineReader with line editing, tab completion, and a history that Ctrl-R searches.
 type terminal struct {
 	*liner.State
-	past          []string          // what was typed, oldest first
-	usual, editor liner.ModeApplier // of the terminal: while commands run, and while a line is typed
+	past          []string          // command history, oldest first
+	usual, editor liner.ModeApplier // terminal modes for running commands and for editing a line
 }
 
 func newTerminal(s *session.Session) (*terminal, error) {
@@ -25,7 +25,7 @@ func newTerminal(s *session.Session) (*terminal, error) {
 		return nil, err
 	}
 	t := &terminal{past: History(), usual: usual}
-	t.State = liner.NewLiner() // which changes the mode
+	t.State = liner.NewLiner() // NewLiner switches the terminal mode
 	t.editor, err = liner.TerminalMode()
 	if err != nil {
 		return nil, err
@@ -54,12 +54,12 @@ func newTerminal(s *session.Session) (*terminal, error) {
 	return t, nil
 }
 
-// line implements reader. Lines that a command reads have no prompt, and are no history.
+// readLine implements lineReader. Input for a running command has no prompt and is not added to the history.
 func (t *terminal) line(prompt string) (string, error) {
 	if err := t.editor.ApplyMode(); err != nil {
 		return "", err
 	}
-	defer func() { _ = t.usual.ApplyMode() }() // the terminal is gone, or as it was
+	defer func() { _ = t.usual.ApplyMode() }() // nothing can be done if restoring the mode fails
 	text, err := t.Prompt(prompt)
 	if err == nil && prompt != "" && strings.TrimSpace(text) != "" {
 		t.AppendHistory(text)
@@ -68,7 +68,7 @@ func (t *terminal) line(prompt string) (string, error) {
 	return text, err
 }
 
-// historyFile is where commands are saved for later sessions; "" if there is no place for it.
+// historyFile returns the path of the command history file, or "" if there is no cache directory.
 func historyFile() string {
 	dir, err := os.UserCacheDir()
 	if err != nil {
@@ -80,20 +80,20 @@ func historyFile() string {
 // History returns the commands of earlier sessions, oldest first.
 func History() []string {
 	text, err := os.ReadFile(historyFile())
-	if err != nil { // there is none yet
+	if err != nil { // no history has been saved yet
 		return nil
 	}
 	return strings.Split(strings.TrimRight(string(text), "\n"), "\n")
 }
 
-// SaveHistory saves commands for later sessions, but none of several lines, which would be read as several commands,
-// and none that only the cockpit understands.
+// SaveHistory saves commands for later sessions. It skips multi-line commands, which would be read back as several, and
+// commands that only the terminal UI understands.
 func SaveHistory(commands []string) {
 	commands = slices.DeleteFunc(slices.Compact(slices.Clone(commands)), func(c string) bool {
 		return c == "" || c[0] == ':' || strings.Contains(c, "\n")
 	})
 	text := strings.Join(commands[max(len(commands)-liner.HistoryLimit, 0):], "\n") + "\n"
 	if file := historyFile(); file != "" && os.MkdirAll(filepath.Dir(file), 0o755) == nil {
-		_ = os.WriteFile(file, []byte(text), 0o600) // without it the next session has no history
+		_ = os.WriteFile(file, []byte(text), 0o600) // best effort: on failure the next session has no history
 	}
 }

@@ -16,16 +16,16 @@ import (
 	"ksim/docs"
 )
 
-// document is one of the project's documents, as a page. Those of the guide are the chapters of the course.
+// document is a documentation file rendered as a page. The guide's documents are the chapters of the course.
 type document struct {
-	file        string // in docs
-	Path, Title string // of its page
-	markdown    string // below the title
-	first       string // what the cockpit of a chapter opens with: the cluster that its first ksim shell opens
-	*theme             // the lessons and drills of a chapter; nil: it is none
+	file        string // path relative to the docs directory
+	Path, Title string // path and title of the document's page
+	markdown    string // the Markdown text after the title
+	first       string // the moment that a chapter's embedded terminal UI opens: that of its first "ksim shell" example
+	*theme             // the lessons and drills of a chapter; nil for other documents
 }
 
-// documentsOf returns the documents that belong on a site with the whole library, the chapters of the guide first.
+// loadDocuments returns the documents for a site with the whole library, starting with the chapters of the guide.
 func documentsOf() ([]*document, error) {
 	var all []*document
 	chapters, err := fs.Glob(docs.Files, "guide/[0-9]*.md")
@@ -55,7 +55,7 @@ func documentsOf() ([]*document, error) {
 	return all, nil
 }
 
-// readDocument reads a file of docs. Its page will be in the given folder of the site.
+// readDocument reads a file from the docs directory. Its page will be in the given folder of the site.
 func readDocument(file, folder string) (*document, error) {
 	data, err := docs.Files.ReadFile(file)
 	if err != nil {
@@ -68,16 +68,17 @@ func readDocument(file, folder string) (*document, error) {
 }
 
 var (
-	comment = regexp.MustCompile("(?m)^<!-- .* -->$") // says how the text below it was made
+	comment = regexp.MustCompile("(?m)^<!-- .* -->$") // matches the HTML comments that mark generated text
 	link    = regexp.MustCompile(`\[([^]]*)\]\(([^)#]*)(#[^)]*)?\)`)
-	// command is one of ksim's, in a sentence or in a block of its own.
+	// commandPattern matches a ksim command, either inline or as a code block of its own.
 	command = regexp.MustCompile("`" + ksim + "`|(?m)^```\n" + ksim + "\n```$")
 	parts   = regexp.MustCompile(ksim)
 )
 
 const ksim = `(ksim (\w+)(?: (\w[\w-]*))?(?: --at (\w+))?)`
 
-// render turns a document into HTML. Links lead to other pages of the site, and so do commands that one of them runs.
+// render converts a document to HTML. It points links at other pages of the site, and links each ksim command to the
+// page that runs it.
 func (w *writer) render(d *document) (template.HTML, error) {
 	if err := w.copyImages(d); err != nil {
 		return "", err
@@ -90,7 +91,7 @@ func (w *writer) render(d *document) (template.HTML, error) {
 			return text
 		case part[2] == "guide/README.md", part[2] == "README.md":
 			return "[" + part[1] + "](../../course/index.html" + part[3] + ")"
-		case to == "": // it is not on the site
+		case to == "": // the link target is not on the site, so keep only the text
 			return part[1]
 		}
 		return "[" + part[1] + "](../../" + to + part[3] + ")"
@@ -111,7 +112,7 @@ func (w *writer) render(d *document) (template.HTML, error) {
 	return template.HTML(fitting.Replace(out.String())), nil
 }
 
-// copyImages adds the images that a document links to to the site.
+// copyImages adds a document's linked images to the site.
 func (w *writer) copyImages(d *document) error {
 	for _, part := range link.FindAllStringSubmatch(comment.ReplaceAllString(d.markdown, ""), -1) {
 		file := path.Join(path.Dir(d.file), part[2])
@@ -127,11 +128,11 @@ func (w *writer) copyImages(d *document) error {
 	return nil
 }
 
-// fitting lets what is wide scroll on a phone, and tells screen readers of no empty headings.
+// accessibilityReplacer makes wide blocks scrollable on phones, and avoids empty table headers for screen readers.
 var fitting = strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<div class="wide" tabindex="0"><table>`,
 	"</table>", "</table></div>", "<th></th>", "<td></td>")
 
-// pageOf returns where the site has a file of docs; "": nowhere.
+// sitePathOf returns the site path of a file in the docs directory, or "" if it is not on the site.
 func (w *writer) pageOf(file string) string {
 	if file == "guide/README.md" {
 		return "course/index.html"
@@ -147,12 +148,13 @@ func (w *writer) pageOf(file string) string {
 	return ""
 }
 
-// opens returns the moment that ksim shell opens.
+// shellMoment returns the moment that "ksim shell" opens for a scenario and an --at time.
 func opens(scenario, at string) string {
 	return cmp.Or(scenario, "sandbox") + strings.TrimSuffix("@"+at, "@")
 }
 
-// runs returns where a document leads for a command, its scenario and a time; "": nowhere. A chapter has a cockpit.
+// commandLink returns the link target for a command with its scenario and time, or "" if there is none. cockpit is set
+// for pages that embed the terminal UI.
 func (w *writer) runs(command, scenario, at string, cockpit bool) string {
 	folder := map[string]string{"learn": "course/", "drill": "drills/", "run": "scenarios/", "list": "scenarios/"}[command]
 	to := strings.ReplaceAll(folder+scenario+"/index.html", "//", "/")

@@ -15,19 +15,19 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// engine is the program as it runs in a reader's browser: cmd/ksim-wasm, with what a worker needs to start it.
+// engine is ksim compiled for the browser (cmd/ksim-wasm), with the files that a web worker needs to start it.
 type engine struct {
-	Path  string // of its folder in the site: old pages keep the engine that they came with
+	Path  string // the engine's folder in the site, named by content hash so that old pages keep their engine
 	MB    int
 	files map[string][]byte
 }
 
-// parts are the files of an engine that are no part of this program. The worker unpacks the first one itself, so web
-// servers need not know what it is.
+// The engine files that are not embedded in this program. The worker decompresses the first one itself, so web servers
+// need no special configuration.
 const program, glue = "engine.data", "wasm_exec.js"
 
-// newEngine returns the engine that lies beside this program, as in a release, or builds it from source, packed with a
-// level of gzip. Its error says why there is none.
+// newEngine returns the engine installed next to this executable, as in a release, or builds it from source and
+// compresses it at the given gzip level. The error says why no engine is available.
 func newEngine(s *cli.Streams, level int) (*engine, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -51,7 +51,8 @@ func newEngine(s *cli.Streams, level int) (*engine, error) {
 	return e, nil
 }
 
-// rarelyRun are packages in which a run spends little time. Without inlining in them, the engine is 1 MB smaller.
+// coldPackages lists packages in which a run spends little time. Disabling inlining in them makes the engine 1 MB
+// smaller.
 const rarelyRun = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
 github.com/benhoyt/... github.com/google/... github.com/go-openapi/... github.com/coredns/... github.com/gogo/...
 github.com/antlr4-go/... github.com/fxamacker/... github.com/json-iterator/... google.golang.org/...
@@ -59,11 +60,11 @@ k8s.io/kube-openapi/... mvdan.cc/... go.yaml.in/... crypto/tls crypto/x509 net/.
 cel.dev/cel-go/parser/... github.com/spf13/... github.com/olekukonko/... ksim/sim/raft/dbfile ksim/sim/gateway
 ksim/sim/api/discovery ksim/internal/report/pages`
 
-// build compiles the engine with Go, in the folder of ksim's source: where this program was built, or else the current
-// one.
+// buildEngine compiles the engine with Go in ksim's source tree: the directory where this program was built, or else
+// the current one.
 func build(s *cli.Streams, level int) (packed, starter []byte, err error) {
 	const source = "ksim/cmd/ksim-wasm"
-	_, here, _, _ := runtime.Caller(0) // no path after go build -trimpath
+	_, here, _, _ := runtime.Caller(0) // the path is not absolute after go build -trimpath
 	here = filepath.Dir(here)
 	if _, gone := os.Stat(here); gone != nil || !filepath.IsAbs(here) {
 		here = ""

@@ -33,7 +33,7 @@ import (
 
 var every = flag.Bool("every", false, "every scenario is played in the engine, not only five")
 
-// built is the engine, compiled once for all tests.
+// testEngine returns the engine, compiled once for all tests.
 var built = sync.OnceValues(func() (*engine, error) { return newEngine(&cli.Streams{Err: os.Stderr}, gzip.BestSpeed) })
 
 func TestTheEngineHasAtMost21MB(t *testing.T) {
@@ -43,14 +43,15 @@ func TestTheEngineHasAtMost21MB(t *testing.T) {
 	wasm, err := gzip.NewReader(bytes.NewReader(e.files[e.Path+program]))
 	require.NoError(t, err)
 	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed) // a site packs it at least as well
+	w := gzip.NewWriter(&packed) // a real site compresses the engine at least as well
 	_, err = io.Copy(w, wasm)
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
 	assert.LessOrEqual(t, packed.Len(), 21_000_000)
 }
 
-// inNode runs the worker as a browser does, and prints the digest of each scenario that is named.
+// nodeHarness is a Node.js script that runs the worker as a browser would, and prints the digest of each named
+// scenario.
 const inNode = `
 import fs from 'node:fs'
 import vm from 'node:vm'
@@ -71,7 +72,7 @@ const next = () => names.length ? onmessage({data: JSON.stringify({film: names.s
 vm.runInThisContext(String(read('worker.js')))
 `
 
-// TestARunInTheTabIsTheSame compares digests with those of runs outside of a browser.
+// TestBrowserEngineMatchesNativeDigests compares the digests of WebAssembly runs with those of native runs.
 func TestARunInTheTabIsTheSame(t *testing.T) {
 	thorough.Skip(t)
 	node, err := exec.LookPath("node")
@@ -81,7 +82,7 @@ func TestARunInTheTabIsTheSame(t *testing.T) {
 	e, err := built()
 	require.NoError(t, err)
 	folder := t.TempDir()
-	for name, text := range e.files { // any order: each is a file
+	for name, text := range e.files { // any order: each file is written independently
 		require.NoError(t, os.WriteFile(filepath.Join(folder, filepath.Base(name)), text, 0o644))
 	}
 	script := filepath.Join(folder, "run.mjs")
@@ -105,7 +106,7 @@ func TestARunInTheTabIsTheSame(t *testing.T) {
 	}
 }
 
-// helpers are for scripts that do what a reader does.
+// browserHelpers defines JavaScript functions for test scripts that act as a visitor.
 const helpers = `<script>
 const see = what => fetch('/seen', {method: 'POST', body: JSON.stringify(what)})
 const trouble = []
@@ -129,7 +130,8 @@ const start = async () => {
 }
 </script>`
 
-// read opens a page of a site in headless Chromium, runs a script in it, and returns what that says it has seen.
+// runInBrowser opens a page of a site in headless Chromium, runs a script in it, and returns the values that the script
+// reports.
 func read(t *testing.T, pages map[string][]byte, path, script string) (seen []string) {
 	t.Helper()
 	browser, err := exec.LookPath("chromium")
@@ -144,7 +146,7 @@ func read(t *testing.T, pages map[string][]byte, path, script string) (seen []st
 			said <- text
 			return
 		}
-		if r.Method != http.MethodGet { // nothing that the reader has goes anywhere
+		if r.Method != http.MethodGet { // the page must never upload the visitor's data
 			said <- []byte(`["the page has sent something"]`)
 		}
 		if r.URL.Path == "/axe.js" {
@@ -161,7 +163,7 @@ func read(t *testing.T, pages map[string][]byte, path, script string) (seen []st
 	defer func() { pages[page+"index.html"] = []byte(text) }()
 	profile, err := os.MkdirTemp("", "ksim")
 	require.NoError(t, err)
-	defer os.RemoveAll(profile) // as far as it can: the browser's children may end later than the browser
+	defer os.RemoveAll(profile) // best effort: the browser's child processes may outlive it
 	ctx, stop := context.WithCancel(t.Context())
 	run := exec.CommandContext(ctx, browser, "--headless", "--disable-gpu", "--user-data-dir="+profile,
 		"--disable-background-networking", "--remote-debugging-port=0", server.URL+path)
@@ -180,7 +182,7 @@ func read(t *testing.T, pages map[string][]byte, path, script string) (seen []st
 	return seen
 }
 
-// whole is a site with an engine and an exam, made once for all tests.
+// examSite returns a site with an engine and an exam, built once for all tests.
 var whole = sync.OnceValues(func() (map[string][]byte, error) {
 	e, err := built()
 	if err != nil {
@@ -195,11 +197,11 @@ var whole = sync.OnceValues(func() (map[string][]byte, error) {
 	return o.build(work, names)
 })
 
-// exam has node-repair, and another drill.
+// examFile is an exam with node-repair and one other drill.
 const exam = "testdata/exam.yaml"
 
-// TestEveryPage opens each page of the library's site and of an exam's. None has an error or asks another host for
-// something, and all follow the rules of axe-core, if AXE names its axe.min.js.
+// TestEveryPage opens each page of the library's site and of an exam's. It checks that none has an error or contacts
+// another host, and that all pass axe-core if AXE is the path of axe.min.js.
 func TestEveryPage(t *testing.T) {
 	thorough.Skip(t)
 	if os.Getenv("AXE") == "" {
@@ -229,14 +231,15 @@ func TestEveryPage(t *testing.T) {
 	}
 }
 
-// watcher is the first script of a page. It notes errors of scripts, and files that cannot be loaded.
+// errorRecorderScript is injected as a page's first script. It records script errors and files that fail to load.
 const watcher = `<script>
 window.faults = []
 addEventListener('error', event => faults.push(event.message ?? 'not loaded: ' + event.target.outerHTML), true)
 addEventListener('unhandledrejection', event => faults.push(String(event.reason)))
 </script>`
 
-// tour opens a list of pages in turn, and reports their faults. Its second parameter says whether axe-core is there.
+// visitPagesScript opens a list of pages in turn and reports their errors. Its second parameter says whether to run
+// axe-core.
 const tour = `(async () => {
   const loaded = (element, parent) => new Promise(done => { element.onload = done; parent.append(element) })
   for (const path of %s) {
@@ -254,8 +257,8 @@ const tour = `(async () => {
   }
 })().catch(error => trouble.push(String(error))).then(() => see(trouble))`
 
-// TestOnesOwnClusterStaysInThePage gives the first page a real cluster. It tells what a zone takes with it, and asks
-// the server for nothing but the files of the site.
+// TestUploadedClusterStaysInBrowser gives the home page a real cluster dump. The page must report the effect of losing
+// a zone, and request nothing but the site's files.
 func TestOnesOwnClusterStaysInThePage(t *testing.T) {
 	thorough.Skip(t)
 	pages, err := whole()
@@ -283,7 +286,8 @@ func TestOnesOwnClusterStaysInThePage(t *testing.T) {
 	assert.Contains(t, seen[1], "0 of 3")
 }
 
-// TestAnExamInATab: what is typed in a drill comes back to the exam's page, whose file ksim grade takes.
+// TestExamInBrowser checks that commands typed in a drill reach the exam page, and that ksim grade accepts the
+// resulting file.
 func TestAnExamInATab(t *testing.T) {
 	thorough.Skip(t)
 	pages, err := whole()
@@ -325,7 +329,7 @@ func TestAnExamInATab(t *testing.T) {
 	assert.Contains(t, result.Grade[1].Saw, "is not Ready")
 }
 
-// TestTheCockpitInATab opens a moment by its link, breaks more, and repairs the cluster of a drill for a grade.
+// TestTerminalUIInBrowser opens a moment by its link, injects another fault, and then solves a drill for a grade.
 func TestTheCockpitInATab(t *testing.T) {
 	thorough.Skip(t)
 	pages, err := whole()

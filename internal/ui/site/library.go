@@ -15,34 +15,34 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// theme is a part of the library, in the order in which it is best read.
+// scenarioGroup is a theme of the library or a chapter of the course, with its scenarios in reading order.
 type theme struct {
-	Name      string // "" for scenarios of one's own
+	Name      string // "" for the user's own scenarios
 	Scenarios []*entry
-	Drills    []*entry  // of a chapter of the course, after its lessons
-	Chapter   *document // its text; nil: it has none
-	Next      *theme    // of the course; nil: this is the last
+	Drills    []*entry  // the drills of a course chapter, which follow its lessons
+	Chapter   *document // the chapter's text; nil if it has none
+	Next      *theme    // the next chapter of the course; nil for the last one
 }
 
-// entry is a scenario in the library.
+// libraryEntry is a scenario in the site's library.
 type entry struct {
 	*story.Run
 	Level     string
 	Questions []session.Question
-	Params    scenario.Params // that a reader may change
-	Task      string          // of the drill; "": it is none
-	Sealed    bool            // nothing but the drill may be shown
-	Next      *entry          // lesson; nil: this is the last, or none
-	Chapter   *theme          // in which it is a lesson; nil: none
-	Part      *theme          // of the course, in which it is a drill; nil: none
+	Params    scenario.Params // the parameters that a visitor may change
+	Task      string          // the drill's task; "" if the scenario is not a drill
+	Sealed    bool            // the scenario is sealed, so only its drill may be shown
+	Next      *entry          // the next lesson; nil for the last one, or if this is not a lesson
+	Chapter   *theme          // the chapter that has this scenario as a lesson; nil if none does
+	Part      *theme          // the chapter that has this scenario as a drill; nil if none does
 	Poster    poster
-	word      string            // that named it
-	Files     map[string]string // that the engine needs to play it, by name; none: it is built in
+	word      string            // the argument that named the scenario
+	Files     map[string]string // the files that the engine needs to run the scenario, by name; empty for a built-in one
 }
 
 // libraryOf groups the scenarios by theme. The user's own scenarios have no theme and keep their order.
 func libraryOf(loaded []cli.Input, runs []*story.Run) ([]*theme, error) {
-	known := map[string]int{} // built-in scenarios, by name: their places
+	known := map[string]int{} // position of each built-in scenario, by name
 	all, err := scenario.Summaries()
 	if err != nil {
 		return nil, cli.InternalError(err)
@@ -60,7 +60,7 @@ func libraryOf(loaded []cli.Input, runs []*story.Run) ([]*theme, error) {
 		if len(unfit) > 0 {
 			return nil, fmt.Errorf("%s: %v", in.Word, errors.Join(unfit...))
 		}
-		if file := in.File(); file != "" { // readers have it in another folder
+		if file := in.File(); file != "" { // strip the directory, since visitors keep the file elsewhere
 			runs[i].Source = strings.TrimPrefix(in.Source, file[:len(file)-len(filepath.Base(file))])
 		}
 		texts, err := filesOf(&in)
@@ -86,7 +86,7 @@ func libraryOf(loaded []cli.Input, runs []*story.Run) ([]*theme, error) {
 	return themes, nil
 }
 
-// filesOf returns the texts of the files that a scenario was read from.
+// readSourceFiles returns the contents of the files that a scenario was read from.
 func filesOf(in *cli.Input) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, file := range in.Files {
@@ -103,13 +103,13 @@ func filesOf(in *cli.Input) (map[string]string, error) {
 	return texts, nil
 }
 
-// sandbox is the scenario of a cockpit that belongs to no scenario's page.
+// defaultScenario is what the terminal UI opens on pages that are not about a particular scenario.
 const sandbox = "playground"
 
-// poster is what the cockpit shows first, line by line; nil: the site has no cockpit.
+// screenPreview is the initial screen of the terminal UI, line by line. It is nil if the site has no engine.
 type poster [][]cockpit.Piece
 
-// postersOf draws a poster for each word, which names a scenario or a moment.
+// renderPreviews renders the initial screen for each scenario or moment in words.
 func postersOf(work *cli.Work, words []string) (map[string]poster, error) {
 	drawn := make([]poster, len(words))
 	err := work.Each(len(words), "pictures of the cockpit", func(i int) error {
@@ -131,7 +131,7 @@ func postersOf(work *cli.Work, words []string) (map[string]poster, error) {
 	return posters, nil
 }
 
-// only returns the themes with those of their scenarios that fit; nil: there are none.
+// filterLibrary returns the groups reduced to the scenarios for which fits returns true, or nil if there are none.
 func only(library []*theme, fits func(*entry) bool) (fitting []*theme) {
 	for _, t := range library {
 		part := &theme{Name: t.Name}
@@ -147,8 +147,8 @@ func only(library []*theme, fits func(*entry) bool) (fitting []*theme) {
 	return fitting
 }
 
-// courseOf returns the lessons in the chapters of the course; those of one's own scenarios are a single chapter. Each
-// lesson knows the next one.
+// buildCourse groups the lessons into the chapters of the course, and links each lesson to the next. The user's own
+// scenarios form a single chapter.
 func courseOf(library []*theme) (course []*theme) {
 	lessons, own := map[string]*entry{}, scenario.Chapter{}
 	for _, t := range library {
@@ -184,10 +184,11 @@ func courseOf(library []*theme) (course []*theme) {
 	return course
 }
 
-// failure is what a reader can switch off on the first page, and the run that shows it.
+// homeFailure is a set of machines that a visitor can power off on the home page, and the moment whose run shows the
+// result.
 type failure struct{ machines, word string }
 
-// failures are those of each machine of the playground, and of each two.
+// homeFailures returns the failure of each playground machine and of each pair of machines.
 func failures() (all []failure) {
 	machines := []string{"cp-1", "cp-2", "cp-3", "worker-1", "worker-2", "worker-3", "lb-1"}
 	add := func(off ...string) {

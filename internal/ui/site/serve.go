@@ -14,7 +14,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// serve shows the site on this machine, and opens a browser, until the program is interrupted.
+// serve serves the site on localhost and opens a browser. It runs until the program is interrupted.
 func serve(s *cli.Streams, pages map[string][]byte) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -26,14 +26,14 @@ func serve(s *cli.Streams, pages map[string][]byte) error {
 	if open == nil {
 		open = []string{"xdg-open"}
 	}
-	if exec.Command(open[0], append(open[1:], address)...).Start() != nil { // it is no desktop
+	if exec.Command(open[0], append(open[1:], address)...).Start() != nil { // probably not a desktop system
 		s.Note("no browser was found here; open the address in yours")
 	}
 	server := &http.Server{Handler: localOnly(handler(pages)), ReadHeaderTimeout: time.Minute}
 	return cli.InternalError(server.Serve(listener))
 }
 
-// localOnly refuses requests for other hosts than this machine. Otherwise a foreign web page could read the site by
+// localOnly rejects requests whose Host is not the local machine. Otherwise another web page could read the site by
 // pointing its own DNS name at 127.0.0.1.
 func localOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -57,7 +57,7 @@ func handler(pages map[string][]byte) http.Handler {
 			return
 		}
 		if _, there := pages[path.Join(name, "index.html")]; there {
-			// The request's own path could begin with //, which names another host.
+			// Redirect to the cleaned path: the request's own could begin with //, which names another host.
 			folder := strings.TrimSuffix("/"+name, "/") + "/"
 			http.Redirect(w, r, folder, http.StatusFound)
 			return

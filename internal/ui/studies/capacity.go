@@ -12,24 +12,24 @@ import (
 	"ksim/internal/report/story"
 )
 
-// capacityText is what whatif.txt says of the capacity after each loss.
+// capacityReport holds the data for the capacity section of whatif.txt.
 type capacityText struct {
 	Rows      []capacityRow
 	Obstacles []*reason
 }
 
-// capacityRow is a row of the table, and the sentences below it.
+// capacityRow is a row of the capacity table, with the notes shown below the table.
 type capacityRow struct {
 	Lost, CPU, Memory, Pods, NoRoom, More, InTheWay string
 	Notes                                           []string
-	Run                                             string // with more nodes
+	Run                                             string // the command that reruns the loss with the added nodes
 }
 
-// capacities describes the cases that have a capacity, in the order of their names.
+// addCapacities fills in the capacity section for the cases that have a capacity analysis, sorted by name.
 func (t *outlookText) capacities() {
 	cases := slices.DeleteFunc(slices.Clone(t.Cases), func(c *whatif.Case) bool { return c.Capacity == nil })
 	slices.SortFunc(cases, func(a, b *whatif.Case) int { return strings.Compare(a.Lost, b.Lost) })
-	var each []*reason // one for each workload or budget
+	var each []*reason // one entry per workload or PDB
 	for _, c := range cases {
 		k := c.Capacity
 		row := capacityRow{Lost: c.Name(), CPU: ratio(k.CPU), Memory: ratio(k.Memory) + "Gi", Pods: ratio(k.Pods),
@@ -67,7 +67,7 @@ func (t *outlookText) capacities() {
 	}
 }
 
-// ratio writes what is requested and what is left: 91/84. Small amounts keep a decimal.
+// formatDemand formats requested and remaining resources, as in 91/84. Small amounts keep one decimal.
 func ratio(a whatif.Amount) string {
 	scale := 1.0
 	if max(a.Requested, a.Left) < 100 {
@@ -76,7 +76,7 @@ func ratio(a whatif.Amount) string {
 	return fmt.Sprintf("%.10g/%.10g", math.Round(a.Requested*scale)/scale, math.Round(a.Left*scale)/scale)
 }
 
-// moreNodes says how many nodes are needed in which zones.
+// formatNodesNeeded says how many more nodes are needed, and in which zones.
 func moreNodes(k *whatif.Capacity) string {
 	var zones []string
 	for _, a := range k.Add {
@@ -95,7 +95,7 @@ func moreNodes(k *whatif.Capacity) string {
 	return text
 }
 
-// inTheWay names the rules that more nodes do not cure.
+// formatObstacles lists the scheduling rules and PDBs that more nodes would not overcome.
 func inTheWay(k *whatif.Capacity) string {
 	var rules []string
 	for _, o := range k.Obstacles {
@@ -107,7 +107,7 @@ func inTheWay(k *whatif.Capacity) string {
 	return cmp.Or(strings.Join(rules, ", "), "-")
 }
 
-// addition describes new nodes: 2 like worker-1 (large) in b.
+// formatAddition describes new nodes, as in "2 like worker-1 (large) in b".
 func addition(a whatif.Addition) string {
 	text := fmt.Sprintf("%d like %s", a.Nodes, node(a.CopyOf))
 	if a.Pool != "" {
@@ -119,7 +119,7 @@ func addition(a whatif.Addition) string {
 	return text
 }
 
-// notes explains a row: which pods wait for what, and which nodes help.
+// capacityNotes explains a row of the capacity table: which pods are waiting for what, and which nodes would help.
 func (t *outlookText) notes(k *whatif.Capacity) (all []string) {
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	var names, lacks, nodes []string

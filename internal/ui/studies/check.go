@@ -25,10 +25,10 @@ type Check struct {
 	Output cli.Choice
 }
 
-// checked is `ksim check -o json` for one scenario.
+// checkResult is the output of `ksim check -o json` for one scenario.
 type checked struct {
 	Scenario     string        `json:"scenario"`
-	File         string        `json:"file,omitempty"` // none: it is built in
+	File         string        `json:"file,omitempty"` // empty for a built-in scenario
 	Seeds        int           `json:"seeds"`
 	Verdict      string        `json:"verdict"`
 	Expectations int           `json:"expectations"`
@@ -87,15 +87,15 @@ func (o *Check) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// examine plays all scenarios, with all their seeds, side by side.
+// runCases runs all scenarios with all their seeds in parallel.
 func examine(work *cli.Work, cases []proof.Case) error {
 	seeds := len(cases[0].Whole)
-	ended := make([]atomic.Int64, len(cases)) // plays with steps
+	ended := make([]atomic.Int64, len(cases)) // number of finished runs with steps, per scenario
 	return work.Each(seeds*len(cases), "runs", func(i int) (err error) {
 		c, n := &cases[i/seeds], i%seeds
 		seed := c.Scenario.OwnSeed() + uint64(n)
 		c.Whole[n], err = proof.Play(c.Scenario, seed, work.Look)
-		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Whole, nil) { // it has all results
+		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Whole, nil) { // the last run of a scenario starts its control runs and tricks
 			if err = c.PlayIdle(work.Look); err == nil {
 				err = c.PlayTricks(work.Look)
 			}
@@ -123,7 +123,7 @@ func report(c *proof.Case, in *cli.Input) *checked {
 // Shrink holds the options of `ksim shrink`.
 type Shrink struct {
 	cli.Request
-	Output cli.File // of the result; none: standard output
+	Output cli.File // where to write the result; standard output by default
 }
 
 // Do looks for the smallest scenario that still fails in the same way, and writes it.

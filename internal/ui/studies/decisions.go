@@ -16,27 +16,27 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Recorded has the results of the runs behind Decisions, packed, in the format of a shard. Playing them takes minutes,
-// so they are part of the source. After a change to the simulation, record them again:
+// RecordedRuns holds the results of the runs behind Decisions, gzipped, in the shard format. They take minutes to
+// compute, so they are checked in. After a change to the simulation, record them again:
 //
 //	go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update
 //
-// Without -update, that command checks them.
+// Without -update, that command verifies them.
 //
 //go:embed recorded.jsonl.gz
-var Recorded []byte // never written to
+var Recorded []byte // read-only
 
-// Decision is a comparison that people ask for. The site has a page for it, and docs/decisions.md quotes it.
+// Decision is a frequently requested topology comparison. The site has a page for it, and docs/decisions.md quotes it.
 type Decision struct {
-	Name string // of its page
+	Name string // name of the decision's page
 	*review.Document
 }
 
-// usual is the topology that most decisions have in common, so that they share its runs.
+// baselineTopology appears in most decisions, so that they can share its runs.
 const usual = "stacked-3-two-balancers"
 
-// asked lists the decisions. Two failures at the same time triple the runs and add less than a minute a year, so they
-// are played only where the design is about them.
+// decisionSpecs lists the decisions. Simulating two simultaneous failures triples the runs and adds less than a minute
+// a year, so it is done only where the design depends on them.
 var asked = []struct {
 	name, question, topologies, set string
 	failures                        int
@@ -54,11 +54,11 @@ var asked = []struct {
 		1},
 }
 
-// decisionBudget is the --budget of decisions. chosen: all of them together are recorded in less than ten minutes.
+// decisionBudget is the --budget of decisions. A heuristic: recording all of them takes less than ten minutes.
 const decisionBudget = 10 * time.Second
 
-// Decisions returns the decisions. It plays only the runs that a recording lacks, and also returns a new recording
-// with exactly the runs that were needed.
+// Decisions computes the decisions. It simulates only the runs that the recording lacks, and also returns a new
+// recording with exactly the runs that were needed.
 func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte, err error) {
 	known, used := newResults(), map[string]json.RawMessage{}
 	if recording != nil {

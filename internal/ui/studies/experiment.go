@@ -16,7 +16,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// experiment writes a scenario for a real cluster, with the timeline that its runs predict.
+// writeExperiment writes a scenario as an experiment for a real cluster, with the timeline that its runs predict.
 func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) error {
 	given := s.Command.Flags().Changed
 	for _, flag := range []string{"output", "html", "junit", "verbose"} {
@@ -59,7 +59,7 @@ func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) err
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if _, err := write(runs[:1]); err != nil { // what cannot be translated is refused before the other runs
+	if _, err := write(runs[:1]); err != nil { // reject untranslatable scenarios before spending time on the other runs
 		return err
 	}
 	if err := work.Each(len(runs)-1, in.Name, func(i int) error { return record(i + 1) }); err != nil {
@@ -81,7 +81,7 @@ type Verify struct {
 	Output            cli.Choice
 }
 
-// Do compares what was observed with the timeline.
+// Do compares the observations from a real cluster with the expected timeline.
 func (o *Verify) Do(s *cli.Streams, words []string) error {
 	read := func(file string) ([]byte, error) {
 		if file == "-" {
@@ -185,7 +185,7 @@ func tellVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Report
 		failed, counts[experiment.NotChecked])
 }
 
-// tellReasons lists each reason once, with the entries that it is for.
+// printReasons lists each reason once, with the entries that it applies to.
 func tellReasons(page layout.Page, heading string, rows []experiment.Row, wanted func(experiment.Row) bool) {
 	var reasons []string
 	entries := map[string][]string{}

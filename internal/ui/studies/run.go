@@ -1,12 +1,12 @@
-// Package studies has what the commands do that play many runs, and compare them: seeds, settings, topologies, losses
-// of one's own cluster, the proof that a scenario teaches what it says, and the search for a smaller one.
+// Package studies implements the commands that run and compare many simulations: across seeds, settings, topologies and
+// failures of the user's own cluster. It also implements ksim check, shrink, verify and why.
 //
-// It leaves out how a run is told (internal/report/story) and what is measured (internal/plan/outage, whatif, proof, shrink).
+// Reporting a run is left to internal/report/story, and the measurements to the packages outage, whatif, proof and
+// shrink.
 //
-// What always holds: the answer does not depend on how many cores or machines have played the runs. Shards spreads
-// them.
+// Results never depend on how many cores or machines executed the runs. Shards distributes the runs across machines.
 //
-// Start reading at Run.Do, then playAll.
+// Start reading at RunOptions.Do, then runAll.
 package studies
 
 import (
@@ -29,9 +29,9 @@ import (
 )
 
 //go:embed *.txt
-var texts embed.FS // never written to
+var texts embed.FS // read-only
 
-// writeReport writes a report from the template with that name.
+// writeReport writes a report from the named template.
 func writeReport(page layout.Page, name string, data any) error {
 	text, err := texts.ReadFile(name + ".txt")
 	if err != nil {
@@ -40,18 +40,18 @@ func writeReport(page layout.Page, name string, data any) error {
 	return page.Fill(string(text), words, data)
 }
 
-// Run holds the options of `ksim run`.
+// RunOptions holds the options of `ksim run`.
 type Run struct {
 	cli.Request
 	Runs          int
 	Output, Color cli.Choice
 	Experiment    cli.Choice
-	Until         *time.Duration // nil: the end
+	Until         *time.Duration // nil means the end of the scenario
 	HTML, JUnit   cli.File
 	Verbose       bool
 }
 
-// shown are the runs that a page shows: of each scenario the first that failed, else the first.
+// representativeRuns returns one run per scenario for display: the first that failed, or else the first.
 func shown(groups [][]*story.Run) (runs []*story.Run) {
 	for _, g := range groups {
 		failed := slices.IndexFunc(g, func(r *story.Run) bool { return !r.Passed })
@@ -94,11 +94,11 @@ func (o *Run) Do(s *cli.Streams, words []string) error {
 		}
 	}
 	began := time.Now()
-	// Hundreds of traces in one document are no help; the text is made of the report.
+	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
 	runs, failed := work.Play(all, runner.Options{AllEvents: o.Verbose, Quiet: quiet})
 	wall := time.Since(began)
-	var groups [][]*story.Run // of each scenario, with different seeds
+	var groups [][]*story.Run // one group per scenario, with a run for each seed
 	for i, in := range loaded {
 		group := slices.DeleteFunc(runs[i*o.Runs:(i+1)*o.Runs], func(r *story.Run) bool { return r == nil })
 		if len(group) == 0 {
@@ -131,8 +131,8 @@ func (o *Run) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// compareWithUnchanged gives the runs of a scenario with changed settings their comparison with the unchanged
-// scenario. Its error means that ksim has failed.
+// compareWithUnchanged attaches a comparison with the unchanged scenario to the runs of a scenario with changed
+// settings. An error means that ksim itself failed.
 func compareWithUnchanged(work *cli.Work, in cli.Input, runs []*story.Run) error {
 	if len(in.Changes()) == 0 || in.FromObjects() || runs[0].Duration == 0 {
 		return nil
@@ -187,7 +187,7 @@ func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) e
 	}
 	if o.Output != "text" {
 		out := s.Out
-		if o.Output == "yaml" { // which would not read \u202e as JSON does
+		if o.Output == "yaml" { // bypass sanitizing: YAML would not decode an escape such as \u202e as JSON does
 			out = cli.Exact(out, s.OutTerm)
 		}
 		return cli.WriteDocuments(out, o.Output, o.documents(groups))
@@ -198,7 +198,7 @@ func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) e
 		if i > 0 {
 			fmt.Fprintln(s.Out)
 		}
-		if len(groups) > 1 { // two files may have scenarios of one name
+		if len(groups) > 1 { // print the source, because two files may have scenarios with the same name
 			fmt.Fprintf(s.Out, "==> %s <==\n", g[0].Source)
 		}
 		if o.Runs > 1 {
@@ -214,9 +214,9 @@ func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) e
 	return nil
 }
 
-// spread is the document of several runs of one scenario.
+// multiRunDocument is the machine-readable output for several runs of one scenario.
 type spread struct {
-	File     string           `json:"file,omitempty"` // where several scenarios were asked for
+	File     string           `json:"file,omitempty"` // set only if several scenarios were requested
 	Scenario string           `json:"scenario"`
 	Seed     uint64           `json:"seed"`
 	Runs     int              `json:"runs"`
@@ -227,22 +227,22 @@ type spread struct {
 	changed
 }
 
-// named is a result among others.
+// singleRunDocument is the machine-readable output for one run.
 type named struct {
-	File string `json:"file,omitempty"` // two files may have scenarios of one name
+	File string `json:"file,omitempty"` // distinguishes scenarios with the same name in different files
 	*runner.Result
 	changed
 }
 
-// changed is the part of a document that is about changed settings.
+// settingChanges is the part of an output document that describes changed settings.
 type changed struct {
 	Changed    string      `json:"changed,omitempty"`
 	Remarks    []string    `json:"remarks,omitempty"`
 	Comparison *story.Diff `json:"comparison,omitempty"`
 }
 
-// documents are what programs read. Several runs of a scenario are one document with the spread of every figure; as
-// JSON lines, and for one run each, every run is a document of its own.
+// documents returns the machine-readable output. Several runs of a scenario form one document with statistics for every
+// metric. With JSON lines, or one run per scenario, each run is its own document.
 func (o *Run) documents(groups [][]*story.Run) (all []any) {
 	for _, g := range groups {
 		file := ""

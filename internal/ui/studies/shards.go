@@ -30,30 +30,31 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Shards spreads the runs of a command over several machines. Each plays a shard, and writes the results as JSON lines.
-// ksim merge runs the command once more, with these results in place of the runs.
+// Shards distributes the runs of a command across several machines. Each machine runs one shard and writes the results
+// as JSON lines. ksim merge then repeats the command, using those results instead of simulating.
 type Shards struct {
-	Shard         string // i/n; "": this machine plays all
-	Results       string // the file of the shard's results; "": standard output
-	KubernetesJob int    // in how many pods a Job plays all shards; 0: none is wanted
-	Image         string // of these pods
+	Shard         string // "i/n"; "" to do all runs on this machine
+	Results       string // the file for the shard's results; "" for standard output
+	KubernetesJob int    // number of pods in a Job that runs all shards; 0 for no Job
+	Image         string // container image for the Job's pods
 
-	known  *results // of runs that need not be played
+	known  *results // results of runs that do not need to be simulated
 	merges bool
-	i, n   int // the shard; n = 0: all
+	i, n   int // this is shard i of n; n is 0 without sharding
 
 	lock sync.Mutex
 	out  io.Writer // where a shard writes its results
-	lost error     // why one could not be written
+	lost error     // the first error from writing a result
 }
 
-// maxShards is how many shards there may be. chosen: more than any command has runs for.
+// maxShards is the largest allowed number of shards. A heuristic: more than any command has runs.
 const maxShards = 10000
 
-// errOutputComplete ends a command successfully before its report, because its output is a shard's results or a Job.
+// errOutputComplete ends a command successfully before its report, because its output is a shard's results or a Job
+// manifest.
 var errOutputComplete = cli.ExitStatus(cli.ExitOK)
 
-// studied returns what was typed, without the flags of Shards.
+// commandWithoutShardFlags returns the command line without the sharding flags.
 func studied(c *cobra.Command) []string {
 	flags := slices.DeleteFunc(cli.Given(c), func(flag string) bool {
 		name, _, _ := strings.Cut(flag[2:], "=")
@@ -62,8 +63,8 @@ func studied(c *cobra.Command) []string {
 	return slices.Concat(strings.Fields(c.CommandPath())[1:], flags, c.Flags().Args())
 }
 
-// begin prepares the runs. files are the files that the command reads. With --kubernetes-job, it prints the Job instead
-// and returns errOutputComplete.
+// prepare sets up sharding for the runs. files are the files that the command reads. With --kubernetes-job, it prints
+// the Job instead and returns errOutputComplete.
 func (o *Shards) begin(s *cli.Streams, files []string) error {
 	if o.Results != "" && o.Shard == "" {
 		return errors.New("--results: want --shard, too")
@@ -94,20 +95,20 @@ func (o *Shards) begin(s *cli.Streams, files []string) error {
 	}
 	h := &header{Ksim: session.Version(), Command: studied(s.Command), Files: map[string]string{}}
 	for _, file := range files {
-		from, err := cli.ReadFile(file, "a file that the command reads") // unpacked: in the pods of a Job it is packed
+		from, err := cli.ReadFile(file, "a file that the command reads") // hash the decompressed contents, because a Job's pods get gzipped files
 		if err != nil {
 			return err
 		}
 		h.Files[file] = fmt.Sprintf("%x", sha256.Sum256(from.Data))
 	}
 	if o.merges {
-		h.Command = o.known.Command // the format may differ
+		h.Command = o.known.Command // ksim merge may use a different output format
 		return o.known.belongs(h, "ksim merge")
 	}
 	return o.open(s, h)
 }
 
-// playAll returns the result of each run. names are the commands that reproduce the runs. A shard executes only its own
+// runAll returns the result of each run. names are the commands that reproduce the runs. A shard executes only its own
 // runs and then returns errOutputComplete, unless needed says that every shard needs all results to continue.
 func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play func(i int) (T, error)) ([]T, error) {
 	found := make([]T, len(names))
@@ -118,7 +119,7 @@ func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play fu
 			if err != nil {
 				return nil, fmt.Errorf("the result of %s cannot be read: %v", name, err)
 			}
-		} else if needed || o.n == 0 || i%o.n == o.i%o.n { // the pods of a Job are counted from 0
+		} else if needed || o.n == 0 || i%o.n == o.i%o.n { // a Job's pods are numbered from 0, so shard 0 equals shard n
 			wanted = append(wanted, i)
 		}
 	}
@@ -127,7 +128,7 @@ func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play fu
 	}
 	if err := w.Each(len(wanted), "runs", func(k int) (err error) {
 		i := wanted[k]
-		if !o.writes(nil) { // more runs are of no use
+		if !o.writes(nil) { // writing has failed, so further runs would be wasted
 			return nil
 		}
 		if found[i], err = play(i); err != nil {
@@ -147,8 +148,8 @@ func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play fu
 	return found, nil
 }
 
-// writes writes a line of a shard's results, if there is one, and reports whether all lines could be written. Each is
-// written when its run has ended, so that an interruption costs no more than the runs that go on.
+// writeLine writes a line of a shard's results, unless line is nil, and reports whether all writes so far succeeded.
+// Each result is written as soon as its run ends, so an interruption loses only the runs in progress.
 func (o *Shards) writes(line any) bool {
 	o.lock.Lock()
 	defer o.lock.Unlock()
@@ -158,11 +159,11 @@ func (o *Shards) writes(line any) bool {
 	return o.lost == nil
 }
 
-// merged is the key of the results in the context of a command that Merge runs.
+// mergedResultsKey is the context key for the shard results that Merge passes to a command.
 type merged struct{}
 
-// Merge runs the command of the shards once more, with their results in place of its runs. An output that is not ""
-// replaces their format.
+// Merge repeats the shards' command, using their results instead of simulating. A non-empty output overrides their
+// output format.
 func Merge(root *cobra.Command, files []string, output string) error {
 	all := newResults()
 	for _, name := range files {
@@ -190,7 +191,7 @@ func Merge(root *cobra.Command, files []string, output string) error {
 	return root.ExecuteContext(context.WithValue(context.Background(), merged{}, all))
 }
 
-// typed is a command as one types it.
+// formatCommand formats arguments as a shell-quoted ksim command line.
 func typed(args []string) string {
 	text := "ksim"
 	for _, arg := range args {
@@ -199,7 +200,7 @@ func typed(args []string) string {
 	return text
 }
 
-// runOf is the command that shows a run.
+// formatRunCommand returns the "ksim run" command that reproduces a run.
 func runOf(words, set []string) string {
 	text := typed(append([]string{"run"}, words...))
 	for _, setting := range set {
@@ -209,22 +210,22 @@ func runOf(words, set []string) string {
 	return text
 }
 
-// header is the first line of a shard's results: what they are results of.
+// shardHeader is the first line of a shard's results. It identifies the command that produced them.
 type header struct {
-	Ksim    string            `json:"ksim"` // the version
+	Ksim    string            `json:"ksim"` // the ksim version
 	Command []string          `json:"command"`
-	Files   map[string]string `json:"files,omitempty"` // that the command reads, with their SHA-256
+	Files   map[string]string `json:"files,omitempty"` // SHA-256 of each file that the command reads
 }
 
-// results are what shards have written: for each run, named by the command that shows it, what was measured.
+// shardResults holds the results that shards have written, keyed by the command that reproduces each run.
 type results struct {
-	*header // nil: there is none
+	*header // nil until a header has been read
 	runs    map[string]json.RawMessage
 }
 
 func newResults() *results { return &results{runs: map[string]json.RawMessage{}} }
 
-// belongs returns an error unless h describes the same ksim version, command and files as the results so far.
+// checkHeader returns an error unless h describes the same ksim version, command and files as the results so far.
 func (r *results) belongs(h *header, where string) error {
 	r.header = cmp.Or(r.header, h)
 	if h.Ksim != r.Ksim {
@@ -271,7 +272,7 @@ func (r *results) read(name string, text []byte) (int, error) {
 	return len(text), nil
 }
 
-// open starts a shard's output. If the file of --results already has results, it continues after them.
+// openOutput starts a shard's output. If the --results file already has results, it resumes after them.
 func (o *Shards) open(s *cli.Streams, h *header) error {
 	o.out, o.known = cli.Exact(s.Out, s.OutTerm), newResults()
 	if o.Results != "" {
@@ -301,15 +302,16 @@ func (o *Shards) open(s *cli.Streams, h *header) error {
 	return o.known.belongs(h, "--results: "+o.Results)
 }
 
-// jobTemplate is an Indexed Job in which each pod plays a shard, and a ConfigMap with the files that the command reads.
+// jobTemplate defines an Indexed Job in which each pod runs one shard, and a ConfigMap with the files that the command
+// reads.
 //
 //go:embed job.yaml
 var jobTemplate string
 
-// maxConfigMap is what the API takes, as validation has it.
+// maxConfigMapBytes is the largest ConfigMap that API validation accepts.
 const maxConfigMap = 1 << 20
 
-// inputFile is a file that the command reads. ksim reads it packed, too.
+// inputFile is an input file of the command, gzipped and base64-encoded. ksim can read gzipped files directly.
 type inputFile struct{ Path, Packed string }
 
 // writeJob prints the manifest of a Job that runs all shards.
@@ -326,7 +328,7 @@ func (o *Shards) writeJob(s *cli.Streams, files []string) error {
 		}
 		var small bytes.Buffer
 		writer := gzip.NewWriter(&small)
-		_, _ = writer.Write(from.Data) // memory takes it
+		_, _ = writer.Write(from.Data) // writing to a bytes.Buffer cannot fail
 		_ = writer.Close()
 		size += small.Len()
 		packed = append(packed, inputFile{filepath.ToSlash(filepath.Clean(file)),
@@ -341,8 +343,8 @@ func (o *Shards) writeJob(s *cli.Streams, files []string) error {
 		"Image": cmp.Or(o.Image, "ksim"), "Args": jobArgs(studied(s.Command), o.KubernetesJob)})
 }
 
-// jobArgs returns the command line of each pod. The kubelet replaces $(JOB_COMPLETION_INDEX), which counts from 0, and
-// nothing else.
+// jobArgs returns the command line of each pod. It escapes "$", so that the kubelet expands only
+// $(JOB_COMPLETION_INDEX), which counts from 0.
 func jobArgs(command []string, pods int) []string {
 	var args []string
 	for _, arg := range command {

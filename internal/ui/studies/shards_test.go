@@ -13,7 +13,7 @@ func TestResultsThatDoNotBelongTogetherAreRefused(t *testing.T) {
 {"run":"a","result":1}
 `))
 	require.NoError(t, err)
-	for text, want := range map[string]string{ // any order: each is refused
+	for text, want := range map[string]string{ // any order: each case is checked independently
 		`{"ksim":"2.0","command":["whatif"],"shard":"2/2"}`: "2:1:1: ksim 1.0 has written results, and ksim 2.0 others",
 		`{"run":"a","result":2}`:                            "2:1:1: another result than before for the same run: a",
 	} {

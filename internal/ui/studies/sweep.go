@@ -24,7 +24,7 @@ type Sweep struct {
 	Output cli.Choice
 }
 
-// maxTried is how many combinations there may be. chosen: more cannot be read.
+// maxCombinations is the largest allowed number of value combinations. A heuristic: a larger table is unreadable.
 const maxTried = 100
 
 // combinations returns each combination of the values, as lists of name=value.
@@ -68,7 +68,7 @@ func (o *Sweep) Do(s *cli.Streams, words []string) error {
 	}
 	work := cli.NewWork(s)
 	var inputs []cli.Input
-	var runs []string // the commands that show them
+	var runs []string // the command that reproduces each run
 	for _, set := range all {
 		one := cli.Request{Set: set, Seed: o.Seed}
 		loaded, err := one.LoadWhole(s, words...)
@@ -102,9 +102,9 @@ func (o *Sweep) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// column is what came of a scenario with one value for each setting.
+// sweepColumn holds the results of a scenario for one combination of values.
 type column struct {
-	Set      []string          `json:"set"` // name=value
+	Set      []string          `json:"set"` // the settings, as name=value
 	Run      string            `json:"run"`
 	Figures  []figure          `json:"figures"`
 	Guidance []runner.Crossing `json:"guidance,omitempty"`
@@ -112,10 +112,10 @@ type column struct {
 
 type figure struct {
 	story.Outcome
-	Cost bool `json:"cost,omitempty"` // measured while nothing fails
+	Cost bool `json:"cost,omitempty"` // the metric was measured while nothing fails
 }
 
-// try runs a scenario, and its cluster once more without its steps.
+// runCombination runs a scenario, and then measures the cost of its settings without its steps.
 func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) (*column, error) {
 	s, err := s.ForSeed(seed)
 	if err != nil {
@@ -124,7 +124,7 @@ func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) (*col
 	free := *s
 	free.Vary, free.Expect = nil, nil
 	for _, e := range s.Expect {
-		if e.Eventually != "" { // when it happens is the answer, and no mistake
+		if e.Eventually != "" { // drop the time window: the sweep measures when the condition becomes true
 			e.Between = nil
 			free.Expect = append(free.Expect, e)
 		}
@@ -152,8 +152,9 @@ func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) (*col
 	return c, nil
 }
 
-// A cluster is watched for calmFor while nothing happens. In another run a worker, which works, is cut off for 10, 20,
-// 30, 40 and 50 seconds. chosen: around the grace periods that people set; heartbeats come every ten seconds.
+// To measure costs, a cluster is observed for idleDuration without faults. In another run, a healthy worker is isolated
+// for 10, 20, 30, 40 and 50 seconds. A heuristic: these span the usual grace periods, and heartbeats are ten seconds
+// apart.
 const (
 	calmFor       = 5 * time.Minute
 	interruptions = "for length in 10 20 30 40 50; do\n" +
@@ -161,7 +162,7 @@ const (
 	interrupted = 16 * time.Minute
 )
 
-// costs measures what the settings of a cluster cost while nothing fails.
+// measureCosts measures what a cluster's settings cost while nothing fails.
 func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) error {
 	idle := *s
 	idle.Vary, idle.Expect, idle.Traffic, idle.Steps, idle.Duration = nil, nil, nil, nil, ptr.To(calmFor)
@@ -169,7 +170,7 @@ func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duratio
 	if err != nil {
 		return err
 	}
-	if played.Duration == 0 { // the scenario's own run tells why it cannot begin
+	if played.Duration == 0 { // the scenario's own run already reports why it cannot start
 		return nil
 	}
 	add := func(name string, value float64) {
@@ -202,7 +203,7 @@ func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duratio
 	return nil
 }
 
-// sweepText writes a column for each combination of values, in several tables if the columns do not fit.
+// printSweep writes a column for each combination of values, split into several tables if the columns do not fit.
 func sweepText(page layout.Page, scenario string, columns []*column) {
 	rows, widest := [][]string{}, 0
 	row := func(title string, cell func(*column) string) {
@@ -249,7 +250,7 @@ func sweepText(page layout.Page, scenario string, columns []*column) {
 		"seconds.\n\nTo see the first of the runs:\n  %s", layout.Whole(columns[0].Run))
 }
 
-// firstCrossings returns the first crossing of each topic of guidance, and the column in which it was found.
+// firstViolations returns the first violation of each published guidance topic, and the column in which it was found.
 func firstCrossings(columns []*column) (crossings []runner.Crossing, where []*column) {
 	for _, c := range columns {
 		for _, g := range c.Guidance {
@@ -261,7 +262,7 @@ func firstCrossings(columns []*column) (crossings []runner.Crossing, where []*co
 	return crossings, where
 }
 
-// guidanceRows has a row for each topic of guidance that any column crosses.
+// guidanceRows returns a row for each guidance topic that any column violates.
 func guidanceRows(columns []*column) (rows [][]string) {
 	crossings, _ := firstCrossings(columns)
 	for _, crossed := range crossings {
@@ -281,7 +282,7 @@ func guidanceRows(columns []*column) (rows [][]string) {
 	return rows
 }
 
-// sayGuidance explains each topic of guidance for the first column that crosses it.
+// printGuidance explains each guidance topic for the first column that violates it.
 func sayGuidance(page layout.Page, columns []*column) {
 	crossings, where := firstCrossings(columns)
 	for i, g := range crossings {
@@ -289,7 +290,7 @@ func sayGuidance(page layout.Page, columns []*column) {
 	}
 }
 
-// text writes the figure of a row for people.
+// formatCell formats the column's value for the metric of a row.
 func (c *column) text(row figure) string {
 	i := slices.IndexFunc(c.Figures, func(f figure) bool { return f.Name == row.Name })
 	switch {

@@ -17,13 +17,13 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Topologies holds the options of `ksim topology compare`.
+// TopologyCompare holds the options of `ksim topology compare`.
 type Topologies struct {
 	Failures int
 	Every    bool
 	Budget   time.Duration
 	Rates    string
-	Set      []string // as in Sweep
+	Set      []string // each entry may list several values, as in Sweep
 	Question string
 	Output   cli.Choice
 	Shards
@@ -37,15 +37,16 @@ const (
 	DefaultBudget   = 30 * time.Second
 )
 
-// maxFailures is the largest value of --failures. chosen: four failures stop the largest topology, with seven etcd
-// members. Each takes about five times as many runs as the one before.
+// maxFailures is the largest value of --failures. A heuristic: four failures stop the largest topology, which has seven
+// etcd members. Each additional failure takes about five times as many runs.
 const maxFailures = 4
 
-// eventsPerSecond turns the time of --budget into events of simulations, so that the output does not depend on the
-// machine. chosen: as many as two idle cores simulate.
+// eventsPerSecond converts the time in --budget to a number of simulation events, so that the output does not depend on
+// the machine. An estimate of what two idle cores simulate.
 const eventsPerSecond = 1_000_000
 
-// maxStates is how many combinations of failures a topology may have. chosen: to add up so many takes a minute.
+// maxStates is the largest allowed number of failure combinations for a topology. A heuristic: summing that many takes
+// a minute.
 const maxStates = 1_000_000
 
 // Do simulates the failures of each topology, and compares what users lose.
@@ -80,7 +81,8 @@ func (o *Topologies) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// compare plays the runs that are not known yet. Before the first one, it calls begin with the files that it has read.
+// compare simulates the runs whose results are not known yet. Before the first one, it calls begin with the files that
+// it has read.
 func (o *Topologies) compare(s *cli.Streams, words []string,
 	begin func(files []string) error) (*review.Document, error) {
 	rates, err := readRates(o.Rates)
@@ -113,7 +115,7 @@ func (o *Topologies) compare(s *cli.Streams, words []string,
 	return d, nil
 }
 
-// command returns the command that gives the same numbers.
+// command returns the command line that reproduces the comparison.
 func (o *Topologies) command(words []string) string {
 	args := append([]string{"topology", "compare"}, words...)
 	for _, set := range o.Set {
@@ -146,7 +148,8 @@ func readRates(file string) (availability.Rates, error) {
 	return availability.ReadRates(file, from.Data)
 }
 
-// variants returns each topology with each combination of the values of --set. A variant is named after what differs.
+// variants returns each topology with each combination of the --set values. A variant is named after the values that
+// differ.
 func (o *Topologies) variants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
 	sets, err := combinations(o.Set)
 	if err != nil {
@@ -206,8 +209,8 @@ func (o *Topologies) studies(s *cli.Streams, words []string, reboot time.Duratio
 	return all, nil
 }
 
-// play plays the runs that the studies need, and those that the budget allows. Each shard needs the results of the
-// first ones, since they decide which others there are.
+// runStudies executes the runs that the studies need, plus those that the budget allows. Every shard needs the results
+// of the early rounds, because they determine the later runs.
 func (o *Topologies) play(work *cli.Work, studies []*outage.Study, rates *availability.Rates) error {
 	next := func() (plays []outage.Play) {
 		for _, s := range studies {
@@ -224,7 +227,7 @@ func (o *Topologies) play(work *cli.Work, studies []*outage.Study, rates *availa
 	return o.playRound(work, next(), false)
 }
 
-// playRound executes runs in parallel. If needed is true, every shard executes all of them.
+// runRound executes runs in parallel. If needed is true, every shard executes all of them.
 func (o *Topologies) playRound(work *cli.Work, plays []outage.Play, needed bool) error {
 	var names []string
 	for _, p := range plays {

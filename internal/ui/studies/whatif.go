@@ -26,17 +26,17 @@ import (
 // Whatif holds the options of `ksim whatif`.
 type Whatif struct {
 	Filename, Lose, Drain, Add, Require []string
-	For                                 time.Duration // the run after each loss, or an upgrade
+	For                                 time.Duration // how long to run after each loss, or how long each upgrade takes
 	Output                              cli.Choice
 	Save                                cli.File
 	Maintenance                         bool
 	Shards                              `text:"-"`
 }
 
-// LookFor is how long a run goes on after a loss, if nothing else is asked for.
+// DefaultObservationTime is how long a run continues after a loss, unless --for is given.
 const LookFor = 10 * time.Minute
 
-// outlook is `ksim whatif -o json`.
+// whatifResult is the output of `ksim whatif -o json`.
 type outlook struct {
 	Objects     int            `json:"objects"`
 	NotModelled []string       `json:"notModelled"`
@@ -44,7 +44,7 @@ type outlook struct {
 	Plan        *whatif.Plan   `json:"maintenance,omitempty"`
 }
 
-// Do lets parts of a copy of the cluster fail, each in a run of its own, and reports what is lost.
+// Do fails parts of a copy of the cluster, each in a separate run, and reports the impact.
 func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	for i, file := range o.Filename {
 		if file == "-" {
@@ -114,9 +114,9 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	return demand(s, required, found.Cases)
 }
 
-// check validates the flags.
+// validate checks the flags.
 func (o *Whatif) check() error {
-	// chosen: within a minute nobody notices that a node is gone; a step may last an hour.
+	// Heuristics: a node that is gone for under a minute goes unnoticed, and a step may last at most an hour.
 	const shortestUpgrade, longestUpgrade, longest = 2 * time.Minute, 30 * time.Minute, scenario.MaxLength - time.Hour
 	if len(o.Filename) == 0 {
 		return fmt.Errorf("-f is missing: want a file with %s", kubectlGet)
@@ -147,7 +147,7 @@ func (o *Whatif) check() error {
 
 const kubectlGet = "the output of kubectl get nodes,pods,deployments,... -A -o yaml"
 
-// read loads the copy of the real cluster.
+// readDump loads the dump of the real cluster.
 func (o *Whatif) read() (*dump.Dump, error) {
 	var files []dump.File
 	for _, word := range o.Filename {
@@ -167,7 +167,7 @@ func (o *Whatif) read() (*dump.Dump, error) {
 	return d, nil
 }
 
-// events returns the losses and drains to simulate: those that the user names, or else all that matter. left is the
+// events returns the losses and drains to simulate: those that the user names, or else all relevant ones. left is the
 // number of nodes that are skipped.
 func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int, err error) {
 	for _, word := range o.Lose {
@@ -200,9 +200,9 @@ func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int, err error)
 	return list, left, nil
 }
 
-// play runs a copy of the cluster for each event, and returns the worst first.
+// runEvents runs a copy of the cluster for each event, and returns the results, worst first.
 func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) ([]*whatif.Case, error) {
-	var runs []string // the commands that show them
+	var runs []string // the command that reproduces each run
 	for i := range events {
 		events[i].Add = strings.Join(o.Add, ",")
 		runs = append(runs, o.command(events[i], o.For))
@@ -234,7 +234,7 @@ func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) ([]*w
 	return cases, nil
 }
 
-// command returns the command that plays an event, and goes on for look after it.
+// command returns the command line that simulates an event and then continues for the given duration.
 func (o *Whatif) command(e whatif.Event, look time.Duration) string {
 	set := []string{e.Set + "=" + e.To}
 	if e.Add != "" {
@@ -246,7 +246,8 @@ func (o *Whatif) command(e whatif.Event, look time.Duration) string {
 	return runOf(o.Filename, set)
 }
 
-// notReady says which pods are Ready in the real cluster and not in its copy. All runs begin with the same copy.
+// notReadyNotes describes the pods that are Ready in the real cluster but not in its copy. All runs start from the same
+// copy.
 func notReady(cases []*whatif.Case) []string {
 	if len(cases) == 0 || len(cases[0].NotReady) == 0 {
 		return nil
@@ -262,7 +263,7 @@ func notReady(cases []*whatif.Case) []string {
 // requirement is a condition that every case has to meet.
 type requirement = condition.Fields[whatif.Case]
 
-// requirements reads the conditions of --require, and reports everything that is wrong with them.
+// requirements parses the conditions of --require, and reports all their errors.
 func (o *Whatif) requirements() (all []*requirement, err error) {
 	var wrong []error
 	for _, text := range o.Require {
@@ -278,8 +279,8 @@ func (o *Whatif) requirements() (all []*requirement, err error) {
 	return all, nil
 }
 
-// demand reports the cases that do not meet the requirements, and returns ExitFailed if there are any. A requirement on
-// the capacity applies to the cases that have one; at least one must.
+// checkRequirements reports the cases that do not meet the requirements, and returns ExitFailed if there are any. A
+// requirement on capacity applies only to cases with a capacity analysis, of which there must be at least one.
 func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) error {
 	met, measured := true, slices.ContainsFunc(cases, func(c *whatif.Case) bool { return c.Capacity != nil })
 	for _, r := range required {
@@ -309,41 +310,41 @@ func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) error
 	return nil
 }
 
-// words are functions of all templates.
+// templateFuncs holds the functions available to all report templates.
 var words = template.FuncMap{"count": story.Count, "span": span, "short": short, "node": node, "exposed": exposed,
 	"some": layout.Some, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.Quoted, "whole": layout.Whole,
 	"hit": hit, "seconds": time.Duration.Seconds, "called": (*whatif.Case).Name, "trim": strings.TrimPrefix,
-	"away": func(all []whatif.Workload) int { // that are not complete in the end
+	"away": func(all []whatif.Workload) int { // counts the workloads that never fully recover
 		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.Workload) bool { return w.Recovers }))
 	}}
 
-// outlookText is what whatif.txt says of an outlook.
+// whatifReport is the data for the template whatif.txt.
 type outlookText struct {
 	*Whatif
 	*outlook
 	Nodes, Added, Pods int
-	Missing            []*reason // why pods are not back in the end, with the workloads and the cases
+	Missing            []*reason // why pods are still missing at the end, with the affected workloads and cases
 
-	// What failures do:
+	// Results of node and zone failures.
 	Losses       []*whatif.Case
-	Harmless     []string // cases
+	Harmless     []string // names of the cases that affect no workload
 	Pairs        []*whatif.Case
-	Budgets      []*reason // with the nodes that they hold up
-	Drains, Free int       // nodes that were drained, and how many of them budgets let go
+	Budgets      []*reason // PDBs that block drains, with the affected nodes
+	Drains, Free int       // number of drains tried, and how many of them no PDB blocked
 	Capacity     capacityText
 
-	// What the upgrade of all nodes does:
-	Gone, Blocked []string // workloads without a pod for a time; nodes, by budgets
+	// Results of upgrading all nodes.
+	Gone, Blocked []string // workloads that temporarily have no pod; nodes whose drain a PDB blocks
 	LeaderLast    bool
 }
 
-// reason is why something does not work, and of what that is true.
+// problemGroup is one cause of problems, with the names and cases that it affects.
 type reason struct {
 	Key, Why     string
 	Names, Cases []string
 }
 
-// note adds a name and a case to the reason with that key.
+// addToGroup adds a name and a case to the problemGroup with the given key, creating it if necessary.
 func note(all *[]*reason, key, why, name, of string) {
 	i := slices.IndexFunc(*all, func(r *reason) bool { return r.Key == key })
 	if i < 0 {
@@ -366,12 +367,12 @@ func (t *outlookText) write(page layout.Page) error {
 	} else {
 		t.losses()
 	}
-	printable.Clean(t) // a name from the file begins no line of its own
+	printable.Clean(t) // sanitize, so that a name from the dump cannot start a new line
 	return writeReport(page, "whatif", t)
 }
 
 func (t *outlookText) losses() {
-	only := len(t.Cases) == 1 // it has a table of its own
+	only := len(t.Cases) == 1 // a single case gets a table of its own
 	for _, c := range t.Cases {
 		for _, b := range c.BlockedDrains {
 			note(&t.Budgets, b.Budget, b.Why, strings.TrimPrefix(c.Drained, "node/"), "")
@@ -395,8 +396,8 @@ func (t *outlookText) losses() {
 	t.capacities()
 }
 
-// hit says how many workloads have no pod left for how long, or else how many others have fewer than they want: 5 for
-// ≤10:00.
+// formatImpact says how many workloads have no pods (if gone is set) or too few (otherwise), and for how long, as in "5
+// for ≤10:00".
 func hit(workloads []whatif.Workload, gone bool) string {
 	var lengths []float64
 	for _, w := range workloads {
@@ -416,8 +417,8 @@ func hit(workloads []whatif.Workload, gone bool) string {
 
 var digits = regexp.MustCompile(`\d+`)
 
-// missing finds out why pods are not back, the worst case first: for each workload the reason of its first pod. Reasons
-// that differ only in their numbers are one.
+// addMissing records why pods were not rescheduled, worst case first, using the reason of each workload's first pod.
+// Reasons that differ only in their numbers are merged.
 func (t *outlookText) missing(cases []*whatif.Case) {
 	for _, c := range cases {
 		for _, w := range c.Workloads {
@@ -430,7 +431,7 @@ func (t *outlookText) missing(cases []*whatif.Case) {
 	}
 }
 
-// plan describes what the upgrade of all nodes does.
+// addPlan summarizes the effects of upgrading all nodes.
 func (t *outlookText) plan() {
 	for i, s := range t.Plan.Stages {
 		if len(s.Budgets) > 0 {
@@ -440,14 +441,14 @@ func (t *outlookText) plan() {
 		}
 	}
 	for _, w := range t.Plan.Workloads {
-		if w.Down > 0 && !strings.HasPrefix(w.Name, "pod/") { // pods that nothing replaces are among the missing
+		if w.Down > 0 && !strings.HasPrefix(w.Name, "pod/") { // bare pods are never replaced, so they are listed as missing instead
 			t.Gone = append(t.Gone, short(w.Name)+" ("+span(w.Down)+")")
 		}
 	}
 	t.missing([]*whatif.Case{{Workloads: t.Plan.Workloads}})
 }
 
-// exposed names the workloads that have nothing to spare, and for how long.
+// formatExposed lists the workloads that have no spare replica during a stage, and for how long.
 func exposed(s whatif.Stage) string {
 	var all []string
 	for _, e := range s.Exposed {
@@ -456,7 +457,7 @@ func exposed(s whatif.Stage) string {
 	return cmp.Or(strings.Join(all, ", "), "-")
 }
 
-// short names a workload without its kind; a bare pod keeps it.
+// workloadLabel returns a workload's name without its kind. A bare pod keeps the kind.
 func short(name string) string {
 	if pod, bare := strings.CutPrefix(name, "pod/"); bare {
 		return "pod " + pod
@@ -464,7 +465,7 @@ func short(name string) string {
 	return name[strings.Index(name, "/")+1:]
 }
 
-// node returns a name that leaves room for others: without its domain, and its middle if it is still long.
+// shortenNodeName shortens a long node name by dropping its domain and, if necessary, its middle.
 func node(name string) string {
 	const most = 26
 	if len(name) > most {
@@ -476,7 +477,7 @@ func node(name string) string {
 	return name
 }
 
-// span writes a length of time as people say it: 5 min 52 s.
+// formatSeconds formats a duration in seconds, as in "5 min 52 s".
 func span(seconds float64) string {
 	if seconds == 0 {
 		return "at once"

@@ -13,7 +13,7 @@ import (
 // Why holds the options of `ksim why`.
 type Why struct {
 	cli.Request
-	At            *time.Duration // nil: the end
+	At            *time.Duration // nil means the end of the run
 	Output, Color cli.Choice
 	Verbose       bool
 }
@@ -30,7 +30,7 @@ type whyDocument struct {
 
 type whyLink struct {
 	runner.EventResult
-	After   runner.Seconds `json:"after"`             // from this event to the one it explains
+	After   runner.Seconds `json:"after"`             // delay from this event to its effect
 	Setting string         `json:"setting,omitempty"` // the setting behind the wait that began with this event
 	Waited  runner.Seconds `json:"waited,omitempty"`
 	Step    string         `json:"step,omitempty"` // the command that caused the event

@@ -12,17 +12,17 @@ import (
 )
 
 // Models the versions of a HorizontalPodAutoscaler (pkg/apis/autoscaling/v1/conversion.go, v1.36, and
-// v2beta1/conversion.go, v1.24). Version v1 has fields only for the use of the processor. It keeps everything else in
-// annotations, where metrics have the form that they had in v2beta1.
+// v2beta1/conversion.go, v1.24). Version v1 has fields only for CPU utilization. It keeps everything else in
+// annotations, with metrics in their v2beta1 format.
 
 const (
 	annotationPrefix = "autoscaling.alpha.kubernetes.io/"
 
-	// The two sides of a metric. In the older versions, they begin the names of its values.
+	// A metric has a target and a current value. Older API versions use these words as field name prefixes.
 	target, current = "target", "current"
 )
 
-// behavior is what the annotation of that name holds: upstream's internal type, whose fields have no names for JSON.
+// behavior is the JSON content of the behavior annotation. It mirrors upstream's internal type, which has no JSON tags.
 type behavior struct{ ScaleUp, ScaleDown *rules }
 
 type rules struct {
@@ -35,10 +35,11 @@ type rules struct {
 	Tolerance *string
 }
 
-// metricValue is a value of a metric: its name in the older versions, its name in v2, and the type of such a target.
+// metricValue describes one value field of a metric: its name in older versions, its name in v2 and the matching target
+// type.
 type metricValue struct{ old, name, kind string }
 
-// valuesOf returns the values that a source has. The first one that is set decides the type of a target.
+// valuesOf returns the value fields of a metric source. The first field that is set determines the target type.
 func valuesOf(source, side string) []metricValue {
 	average := metricValue{side + "AverageValue", "averageValue", "AverageValue"}
 	whole := metricValue{side + "Value", "value", "Value"}
@@ -54,7 +55,7 @@ func valuesOf(source, side string) []metricValue {
 	return []metricValue{{side + "AverageUtilization", "averageUtilization", "Utilization"}, average}
 }
 
-// eachSource calls do for the source of each metric of a list. selector is the old name of the source's selector.
+// eachSource calls do for the source of each metric in list, passing the legacy name of the source's selector field.
 func eachSource(list any, do func(m map[string]any, source, selector string)) {
 	each(list, func(metric map[string]any) {
 		for _, source := range [...]string{"resource", "containerResource", "pods", "object", "external"} {
@@ -65,7 +66,7 @@ func eachSource(list any, do func(m map[string]any, source, selector string)) {
 	})
 }
 
-// metricsUp gives metrics of v2beta1 the form of v2.
+// metricsToV2 converts metrics from the v2beta1 format to v2.
 func metricsUp(list any, side string) {
 	eachSource(list, func(m map[string]any, source, selector string) {
 		if source == "object" {
@@ -87,7 +88,7 @@ func metricsUp(list any, side string) {
 	})
 }
 
-// metricsDown gives metrics of v2 the form of v2beta1.
+// metricsToV2beta1 converts metrics from the v2 format to v2beta1.
 func metricsDown(list any, side string) {
 	eachSource(list, func(m map[string]any, source, selector string) {
 		values, metric := at(m, side), at(m, "metric")
@@ -102,7 +103,7 @@ func metricsDown(list any, side string) {
 	})
 }
 
-// utilization returns the percentage of the processor that a metric of v2beta1 has, or nil if it is another metric.
+// cpuUtilization returns the CPU utilization percentage of a v2beta1 metric, or nil for any other metric.
 func utilization(metric any, side string) any {
 	m, _ := metric.(map[string]any)
 	if resource := at(m, "resource"); m["type"] == "Resource" && resource["name"] == "cpu" {
@@ -174,20 +175,21 @@ func setList(raw map[string]any, part, key string, list []any) {
 	}
 }
 
-// annotate writes a value into an annotation, with the fields of a Go type in their order. An empty value has none.
+// annotate stores value as JSON in an annotation, using the field order of the Go type of as. An empty value removes
+// the annotation.
 func annotate(raw map[string]any, name string, value, as any) {
 	takeAnnotation(raw, name)
 	if list, isList := value.([]any); value == nil || isList && len(list) == 0 {
 		return
 	}
-	text, _ := json.Marshal(value) // cannot fail: it was JSON
+	text, _ := json.Marshal(value) // cannot fail: the value was parsed from JSON
 	if json.Unmarshal(text, as) == nil {
 		text, _ = json.Marshal(as)
 	}
 	mapAt(mapAt(raw, "metadata"), "annotations")[annotationPrefix+name] = string(text)
 }
 
-// takeAnnotation removes an annotation and returns its value. Like upstream, it ignores one that is not JSON.
+// takeAnnotation removes an annotation and returns its parsed value. Like upstream, it ignores invalid JSON.
 func takeAnnotation(raw map[string]any, name string) (value any) {
 	annotations := at(at(raw, "metadata"), "annotations")
 	text, has := annotations[annotationPrefix+name].(string)
@@ -201,7 +203,7 @@ func takeAnnotation(raw map[string]any, name string) (value any) {
 	return value
 }
 
-// withSmallKeys returns a value whose keys begin with a small letter, without those that are null.
+// lowerCamelKeys recursively lowercases the first letter of each map key and drops null entries.
 func withSmallKeys(value any) any {
 	switch v := value.(type) {
 	case []any:

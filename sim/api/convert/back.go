@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// Models conversion from the stored version to an older one (pkg/apis/*/v1beta1/conversion.go, v1.14 to v1.24). Leaves
+// Models conversion from the storage version to an older one (pkg/apis/*/v1beta1/conversion.go, v1.14 to v1.24). Leaves
 // out: fields that the server set only in the older version, such as a DaemonSet's templateGeneration.
 
-// Unshape is the way back from Shape: it moves fields to where an older version has them. raw is changed.
+// FromStorage is the inverse of ToStorage. It converts raw in place to the field layout of an older API version.
 func Unshape(apiVersion, kind string, raw map[string]any) {
 	spec := at(raw, "spec")
 	switch {
@@ -53,7 +53,7 @@ func endpointDown(e map[string]any) {
 	}
 }
 
-// definitionDown says once what all versions have in common.
+// crdFromStorage converts a CRD spec to v1beta1, moving the settings shared by all versions to the top level.
 func definitionDown(spec map[string]any) {
 	var versions []map[string]any
 	each(spec["versions"], func(v map[string]any) { versions = append(versions, v) })

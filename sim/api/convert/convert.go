@@ -1,9 +1,9 @@
 package convert
 
-// Models conversion between versions of a group (pkg/apis/*/v1beta1/conversion.go, v1.14 to v1.24): fields that have
-// another place or another meaning there.
+// Models conversion between versions of an API group (pkg/apis/*/v1beta1/conversion.go, v1.14 to v1.24): fields whose
+// location or meaning differs between versions.
 
-// Reshapes reports whether a version of a kind has another shape than the stored one.
+// NeedsConversion reports whether an API version of a kind has a different field layout than the storage version.
 func Reshapes(apiVersion, kind string) bool {
 	switch kind {
 	case "Ingress":
@@ -24,7 +24,7 @@ func Reshapes(apiVersion, kind string) bool {
 	return false
 }
 
-// Shape moves what has another place in an older version to where the stored one has it.
+// ToStorage converts raw in place from an older API version to the field layout of the storage version.
 func Shape(apiVersion, kind string, raw map[string]any) {
 	spec, _ := raw["spec"].(map[string]any)
 	switch {
@@ -48,8 +48,8 @@ func Shape(apiVersion, kind string, raw map[string]any) {
 	}
 }
 
-// renamed is for the kinds whose versions differ only in names. It returns the part of the object that has these
-// fields, and for each field its name in the other version and in the stored one.
+// renamedFields handles kinds whose versions differ only in field names. It returns the map that holds those fields,
+// and pairs of each field's name in the other version and in the storage version.
 func renamed(kind string, raw map[string]any) (map[string]any, [][2]string) {
 	switch kind {
 	case "Event":
@@ -62,13 +62,13 @@ func renamed(kind string, raw map[string]any) (map[string]any, [][2]string) {
 	return at(raw, "spec"), [][2]string{{"group", "groups"}}
 }
 
-// at returns the map under a key, or nil.
+// nestedMap returns the map stored under key, or nil.
 func at(m map[string]any, key string) map[string]any {
 	inner, _ := m[key].(map[string]any)
 	return inner
 }
 
-// transfer takes a value, if it is there, from one map to another.
+// transfer moves from[key], if it is set, to to[name].
 func transfer(from map[string]any, key string, to map[string]any, name string) {
 	if value := from[key]; value != nil {
 		to[name] = value
@@ -76,7 +76,7 @@ func transfer(from map[string]any, key string, to map[string]any, name string) {
 	delete(from, key)
 }
 
-// move takes a value from one key to another if it is there and the other is free.
+// renameKey renames a map key, unless the old key is missing or the new one already exists.
 func move(m map[string]any, from, to string) {
 	value, there := m[from]
 	if _, taken := m[to]; there && !taken {
@@ -85,7 +85,7 @@ func move(m map[string]any, from, to string) {
 	}
 }
 
-// each calls do for every map of a list.
+// forEachMap calls do for every map in list.
 func each(list any, do func(map[string]any)) {
 	items, _ := list.([]any)
 	for _, item := range items {
@@ -128,7 +128,7 @@ func backend(b map[string]any) {
 	b["service"] = service
 }
 
-// endpointSlice: pkg/apis/discovery/v1beta1/conversion.go.
+// endpointSliceToStorage converts a v1beta1 EndpointSlice to v1 (pkg/apis/discovery/v1beta1/conversion.go).
 func endpointSlice(raw map[string]any) {
 	each(raw["endpoints"], func(e map[string]any) {
 		topology, _ := e["topology"].(map[string]any)
@@ -149,8 +149,9 @@ func endpointSlice(raw map[string]any) {
 	})
 }
 
-// definition: apiextensions-apiserver pkg/apis/apiextensions/v1beta1/conversion.go. A definition of v1beta1 says once
-// for all versions what v1 says for each, and does not prune unless it says so.
+// crdToStorage converts a v1beta1 CRD spec to v1 (apiextensions-apiserver
+// pkg/apis/apiextensions/v1beta1/conversion.go). v1beta1 has top-level settings that v1 repeats for each version, and
+// it prunes unknown fields only if asked to.
 func definition(spec map[string]any) {
 	if spec == nil {
 		return
@@ -193,10 +194,10 @@ func share(spec, version map[string]any, key string) {
 	}
 }
 
-// preserving returns a schema that takes every field.
+// withUnknownFieldsPreserved returns a copy of schema that keeps unknown fields.
 func preserving(schema map[string]any) map[string]any {
 	kept := map[string]any{"type": "object"}
-	for key, value := range schema { // any order: into a map
+	for key, value := range schema { // any order: entries are copied into another map
 		kept[key] = value
 	}
 	kept["x-kubernetes-preserve-unknown-fields"] = true

@@ -2,12 +2,12 @@ package convert
 
 import "math"
 
-// Models defaults that only an older version has, or that differ from those of the stored version
-// (pkg/apis/extensions/v1beta1/defaults.go and pkg/apis/apps/v1beta1/defaults.go, v1.14; pkg/apis/policy/v1beta1/
-// conversion.go, v1.24; pkg/apis/admissionregistration/v1beta1/defaults.go and pkg/apis/certificates/v1beta1/
-// defaults.go, v1.20).
+// Models defaults that exist only in an older version or differ from those of the storage version
+// (pkg/apis/extensions/v1beta1/defaults.go and pkg/apis/apps/v1beta1/defaults.go, v1.14;
+// pkg/apis/policy/v1beta1/conversion.go, v1.24; pkg/apis/admissionregistration/v1beta1/defaults.go and
+// pkg/apis/certificates/v1beta1/defaults.go, v1.20).
 
-// emptySelects is the label that a selector asks for which shall select nothing (pkg/apis/policy/types.go
+// matchNoneLabel is the label required by a selector that must match no pods (pkg/apis/policy/types.go
 // PDBV1beta1Label).
 const emptySelects = "pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match"
 
@@ -15,7 +15,7 @@ func selectsNothing() map[string]any {
 	return map[string]any{"matchExpressions": []any{map[string]any{"key": emptySelects, "operator": "Exists"}}}
 }
 
-// Defaults fills in what is left out and meant something else in an older version than in the stored one.
+// Defaults fills in omitted fields whose default in an older API version differs from that of the storage version.
 func Defaults(apiVersion, kind string, raw map[string]any) {
 	spec, _ := raw["spec"].(map[string]any)
 	switch apiVersion {
@@ -56,7 +56,7 @@ func isEmpty(selector map[string]any) bool {
 	return len(labels) == 0 && len(expressions) == 0
 }
 
-// fromTemplate: labels and selector that were left out are those of the template.
+// defaultFromTemplate defaults a workload's labels and selector to the labels of its pod template.
 func fromTemplate(raw, spec map[string]any) {
 	template, _ := spec["template"].(map[string]any)
 	meta, _ := template["metadata"].(map[string]any)
@@ -72,7 +72,7 @@ func fromTemplate(raw, spec map[string]any) {
 	}
 }
 
-// workload fills in strategies and limits. The largest number stands for none.
+// defaultWorkload sets the default update strategy and limits of a workload. math.MaxInt32 means no limit.
 func workload(apiVersion, kind string, spec map[string]any) {
 	switch kind {
 	case "Deployment":
@@ -93,7 +93,7 @@ func workload(apiVersion, kind string, spec map[string]any) {
 	}
 }
 
-// mapAt returns the map under a key; one that is not there is made.
+// ensureMap returns the map stored under key, creating it if necessary.
 func mapAt(m map[string]any, key string) map[string]any {
 	inner, ok := m[key].(map[string]any)
 	if !ok {

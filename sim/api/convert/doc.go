@@ -1,11 +1,12 @@
-// Package convert turns an object in another version of its kind into the version that ksim stores, and back, as
-// kube-apiserver does when it decodes a body and encodes an answer.
+// Package convert converts objects between other API versions of their kind and ksim's storage version, as
+// kube-apiserver does when it decodes a request and encodes a response.
 //
-// It works on the maps that YAML is read into, so what it does not know it leaves for the strict decoder to refuse. It
-// leaves out fields that went with their version, as spec.rollbackTo of a Deployment.
+// It operates on the maps that YAML is parsed into, and leaves unknown fields in place for the strict decoder to
+// reject. It does not support fields that were removed along with their version, such as a Deployment's
+// spec.rollbackTo.
 //
-// What always holds: a version that has the shape and the defaults of the stored one is not changed; nothing is
-// defaulted that the stored version would default in the same way.
+// Invariants: an object whose version has the same fields and defaults as the storage version is left unchanged, and
+// defaults that the storage version would also apply are not applied here.
 //
-// It is driven by three plain calls: Shape, Defaults and Unshape. Start reading there.
+// Start reading at the three entry points: ToStorage, Defaults and FromStorage.
 package convert

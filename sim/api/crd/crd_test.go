@@ -33,7 +33,7 @@ properties:
   d: {x-kubernetes-int-or-string: true}
   e: {type: object, additionalProperties: {type: number}}
   f: {type: string, nullable: true, enum: [p, z]}`)
-	for text, want := range map[string]string{ // any order: each is checked alone
+	for text, want := range map[string]string{ // any order: each case is checked independently
 		"{a: 1, b: xyz, c: [true], d: 5%, e: {k: 1.5}, f: null}": "",
 		"{a: 2, d: 5, e: {k: 1}, f: p}":                          "",
 		"{}":                                                     "a: Required value",
@@ -119,7 +119,7 @@ func TestColumnsLeadToWhatTheyName(t *testing.T) {
 	object := valueOf(t, `
 spec: {size: 3, "a.b": c}
 status: {conditions: [{type: Synced, status: "False"}, {type: Ready, status: "True"}], list: [1, 2]}`)
-	for path, want := range map[string][]any{ // any order: each is checked alone
+	for path, want := range map[string][]any{ // any order: each case is checked independently
 		".spec.size":       {float64(3)},
 		`.spec.a\.b`:       {"c"},
 		".spec['a.b']":     {"c"},

@@ -12,11 +12,11 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// Models CustomResourceDefinitions (apiextensions-apiserver pkg/apis/apiextensions, pkg/registry/
-// customresourcedefinition, v0.36): names, versions, subresources, columns, validation of the definition itself. Leaves
-// out: conversion webhooks, structural rules beyond types, defaults when an object is read.
+// Models CustomResourceDefinitions (apiextensions-apiserver pkg/apis/apiextensions,
+// pkg/registry/customresourcedefinition, v0.36): names, versions, subresources, printer columns and validation of the
+// CRD itself. Leaves out: conversion webhooks, structural schema rules other than types, and defaulting on read.
 
-// The conditions of a definition, and the finalizer that keeps it while its objects are deleted.
+// The condition types of a CRD, and the finalizer that keeps a CRD until its custom resources are deleted.
 const (
 	NamesAccepted = "NamesAccepted"
 	Established   = "Established"
@@ -32,17 +32,17 @@ type Definition struct {
 	Status            Status `json:"status"`
 }
 
-// Spec is what a definition asks for.
+// Spec is the spec of a CustomResourceDefinition.
 type Spec struct {
 	Group                 string          `json:"group"`
 	Names                 Names           `json:"names"`
-	Scope                 string          `json:"scope"` // Namespaced | Cluster
+	Scope                 string          `json:"scope"` // either "Namespaced" or "Cluster"
 	Versions              []Version       `json:"versions"`
 	Conversion            json.RawMessage `json:"conversion"`
 	PreserveUnknownFields bool            `json:"preserveUnknownFields"`
 }
 
-// Names are the names of a kind.
+// Names holds the names under which a custom resource is served.
 type Names struct {
 	Plural     string   `json:"plural"`
 	Singular   string   `json:"singular"`
@@ -52,7 +52,7 @@ type Names struct {
 	Categories []string `json:"categories"`
 }
 
-// Version is a version of a kind.
+// Version is one API version of a custom resource.
 type Version struct {
 	Name               string            `json:"name"`
 	Served             bool              `json:"served"`
@@ -65,36 +65,36 @@ type Version struct {
 	SelectableFields   []SelectableField `json:"selectableFields"`
 }
 
-// SelectableField is a field that field selectors can name.
+// SelectableField is a field that can be used in field selectors.
 type SelectableField struct {
 	JSONPath string `json:"jsonPath"`
 }
 
-// Validation holds a schema.
+// Validation holds the OpenAPI schema of a CRD version.
 type Validation struct {
 	OpenAPIV3Schema *Schema `json:"openAPIV3Schema"`
 }
 
-// Subresources are what an object has besides itself.
+// Subresources lists the subresources that a CRD version enables.
 type Subresources struct {
 	Status *struct{} `json:"status"`
 	Scale  *Scale    `json:"scale"`
 }
 
-// Scale says where the fields of the subresource scale are in an object.
+// Scale maps the fields of the scale subresource to paths in a custom resource.
 type Scale struct {
 	SpecReplicasPath   Path `json:"specReplicasPath"`
 	StatusReplicasPath Path `json:"statusReplicasPath"`
 	LabelSelectorPath  Path `json:"labelSelectorPath"`
 }
 
-// Path names a field, as .spec.replicas does.
+// Path is a dotted field path such as .spec.replicas.
 type Path string
 
-// Fields returns the names in a path.
+// Fields splits the path into field names.
 func (p Path) Fields() []string { return strings.Split(strings.TrimPrefix(string(p), "."), ".") }
 
-// Column is a column of kubectl get.
+// Column is an additional printer column shown by kubectl get.
 type Column struct {
 	Name        string `json:"name"`
 	Type        string `json:"type"`
@@ -104,7 +104,7 @@ type Column struct {
 	JSONPath    string `json:"jsonPath"`
 }
 
-// Status is what servers say of a definition.
+// Status is the status of a CustomResourceDefinition.
 type Status struct {
 	Conditions     []Condition     `json:"conditions"`
 	AcceptedNames  Names           `json:"acceptedNames"`
@@ -112,7 +112,7 @@ type Status struct {
 	Generation     json.RawMessage `json:"observedGeneration"`
 }
 
-// Condition is a condition of a definition.
+// Condition is a status condition of a CustomResourceDefinition.
 type Condition struct {
 	Type               string          `json:"type"`
 	Status             string          `json:"status"`
@@ -122,12 +122,13 @@ type Condition struct {
 	Generation         json.RawMessage `json:"observedGeneration"`
 }
 
-// Is reports whether an object is a definition.
+// IsDefinition reports whether u is a CustomResourceDefinition.
 func Is(u *unstructured.Unstructured) bool {
 	return u.GetKind() == "CustomResourceDefinition" && strings.HasPrefix(u.GetAPIVersion(), "apiextensions.k8s.io/")
 }
 
-// Read reads a definition. unknown are fields that it does not have. err: a value of a wrong type.
+// Parse decodes a CustomResourceDefinition. It returns unknown fields in unknown, and an error if a value has the wrong
+// type.
 func Read(u *unstructured.Unstructured) (d *Definition, unknown []error, err error) {
 	text, err := u.MarshalJSON()
 	if err != nil {
@@ -138,14 +139,14 @@ func Read(u *unstructured.Unstructured) (d *Definition, unknown []error, err err
 	return d, unknown, err
 }
 
-// True reports whether a condition is true.
+// IsConditionTrue reports whether the CRD has the given condition with status True.
 func (d *Definition) True(condition string) bool {
 	return slices.ContainsFunc(d.Status.Conditions, func(c Condition) bool {
 		return c.Type == condition && c.Status == "True"
 	})
 }
 
-// Served returns the served version of that name, nil if there is none.
+// ServedVersion returns the served version with the given name, or nil.
 func (d *Definition) Served(name string) *Version {
 	for i := range d.Spec.Versions {
 		if v := &d.Spec.Versions[i]; v.Name == name && v.Served {
@@ -155,7 +156,7 @@ func (d *Definition) Served(name string) *Version {
 	return nil
 }
 
-// Stored returns the name of the version that objects are stored in.
+// StorageVersion returns the name of the version in which objects are stored.
 func (d *Definition) Stored() string {
 	for i := range d.Spec.Versions {
 		if d.Spec.Versions[i].Storage {
@@ -165,8 +166,8 @@ func (d *Definition) Stored() string {
 	return ""
 }
 
-// Preferred returns the served version that clients take: the newest stable one, else the newest
-// (apimachinery pkg/version CompareKubeAwareVersionStrings).
+// PreferredVersion returns the served version that clients use by default: the newest stable one, or else the newest
+// prerelease (apimachinery pkg/version CompareKubeAwareVersionStrings).
 func (d *Definition) Preferred() *Version {
 	var best *Version
 	for i := range d.Spec.Versions {
@@ -178,7 +179,7 @@ func (d *Definition) Preferred() *Version {
 	return best
 }
 
-// Complete fills in names that follow from others, and drops what only servers say; d is as it was before.
+// SetDefaults fills in a CRD's singular name, list kind and conversion strategy if they are unset.
 func Complete(u *unstructured.Unstructured) {
 	names, ok, _ := unstructured.NestedMap(u.Object, "spec", "names")
 	if !ok {
@@ -191,14 +192,14 @@ func Complete(u *unstructured.Unstructured) {
 	if names["listKind"] == nil && kind != "" {
 		names["listKind"] = kind + "List"
 	}
-	_ = unstructured.SetNestedMap(u.Object, names, "spec", "names") // cannot fail: they were read from there
+	_ = unstructured.SetNestedMap(u.Object, names, "spec", "names") // cannot fail: names was just read from the same path
 	spec := u.Object["spec"].(map[string]any)
 	if spec["conversion"] == nil {
 		spec["conversion"] = map[string]any{"strategy": "None"}
 	}
 }
 
-// Validate checks a definition (apiextensions-apiserver pkg/apis/apiextensions/validation, v0.36).
+// Validate validates a CustomResourceDefinition (apiextensions-apiserver pkg/apis/apiextensions/validation, v0.36).
 func Validate(u *unstructured.Unstructured) field.ErrorList {
 	d, unknown, err := Read(u)
 	if err != nil {

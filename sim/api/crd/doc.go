@@ -1,10 +1,10 @@
-// Package crd says what a CustomResourceDefinition means: whether it is sound, which kind it makes, and what its schema
-// asks of, adds to and takes off an object of that kind.
+// Package crd interprets CustomResourceDefinitions. It validates them, describes the kinds they define, and applies
+// their schemas to validate, default and prune custom resources.
 //
-// It leaves out conversion between versions beyond the apiVersion, rules in CEL, formats, and allOf, anyOf, oneOf and
-// not.
+// It leaves out version conversion other than changing the apiVersion, CEL rules, formats, and the allOf, anyOf, oneOf
+// and not keywords.
 //
-// What always holds: objects are plain maps as JSON is read into; nothing that is given to a check is changed by it.
+// Objects are the plain maps that JSON is parsed into. Validation never modifies its input.
 //
-// It is driven by plain calls. Start reading at Definition, then schema.go.
+// Start reading at Definition, then schema.go.
 package crd

@@ -6,13 +6,14 @@ import (
 	"strings"
 )
 
-// Models the JSON paths of printer columns (client-go util/jsonpath, v0.36): fields, indices, [*], and filters that
-// compare a field with a text, [?(@.type=="Ready")]. Leaves out: recursive descent, slices, unions, other comparisons.
+// Models the JSONPath expressions of printer columns (client-go util/jsonpath, v0.36): fields, indices, [*], and
+// filters that compare a field with a string, such as [?(@.type=="Ready")]. Leaves out: recursive descent, slices,
+// unions and other comparisons.
 
 var pathStep = regexp.MustCompile(`^(?:\.((?:\\.|[^.\[\]\\])+)|\['([^']*)'\]|\[(-?\d+|\*)\]|` +
 	`\[\?\(@((?:\.(?:\\.|[^.\[\]\\=!<>() ])+)+)\s*==\s*["']([^"']*)["']\)\])`)
 
-// Lookup returns the values that a path leads to, none for a path that is not understood.
+// Lookup returns the values selected by a JSONPath expression, or nil if the expression is not supported.
 func Lookup(value any, path string) []any {
 	values := []any{value}
 	for path = strings.TrimSpace(path); path != "" && path != "."; {
@@ -29,7 +30,7 @@ func Lookup(value any, path string) []any {
 	return values
 }
 
-// step follows one step from a value; m are the parts of pathStep.
+// applyStep evaluates one JSONPath step on value. m holds the submatches of pathStep.
 func step(value any, m []string) []any {
 	list, _ := value.([]any)
 	switch {

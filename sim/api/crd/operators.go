@@ -8,8 +8,8 @@ import (
 //go:embed operators.txt
 var operators string
 
-// Missing says what the operator of a well-known definition would make of an object with that name; "": ksim does not
-// know. A "-" is returned for the definitions whose operators ksim imitates.
+// OperatorOutput describes what the operator of a well-known CRD would create for the named object. It returns "" if
+// ksim does not know the CRD, and "-" if ksim simulates its operator.
 func (d *Definition) Missing(object string) string {
 	for line := range strings.Lines(operators) {
 		if name, what, _ := strings.Cut(line, " "); name == d.Name {

@@ -17,7 +17,7 @@ import (
 // Models schemas of custom resources (apiextensions-apiserver pkg/apiserver/schema: pruning, defaulting, objectmeta;
 // pkg/apiserver/validation and kube-openapi pkg/validation, v0.36).
 
-// Schema is a structural schema.
+// Schema is the OpenAPI v3 structural schema of a custom resource.
 type Schema struct {
 	Type                 string             `json:"type"`
 	Properties           map[string]*Schema `json:"properties"`
@@ -43,7 +43,7 @@ type Schema struct {
 	EmbeddedResource      bool `json:"x-kubernetes-embedded-resource"`
 	IntOrString           bool `json:"x-kubernetes-int-or-string"`
 
-	// What nothing looks at.
+	// The following fields are parsed but not enforced.
 	Rules        []any           `json:"x-kubernetes-validations"`
 	Title        string          `json:"title"`
 	Description  string          `json:"description"`
@@ -61,7 +61,7 @@ type Schema struct {
 	MapType      string          `json:"x-kubernetes-map-type"`
 }
 
-// SchemaOrBool is a schema, or whether anything goes.
+// SchemaOrBool is the value of additionalProperties: either a schema or a boolean that allows any property.
 type SchemaOrBool struct {
 	Schema *Schema
 	Allows bool
@@ -78,7 +78,8 @@ func (s *SchemaOrBool) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, s.Schema)
 }
 
-// Unchecked lists what a schema asks for and nothing looks at: rules in CEL and combinations of schemas.
+// UnenforcedKeywords lists the keywords in the schema that ksim does not enforce: CEL rules, schema combinators and
+// string formats.
 func (s *Schema) Unchecked() []string {
 	found := map[string]bool{}
 	s.each(func(s *Schema) {
@@ -112,7 +113,7 @@ func (s *Schema) each(do func(*Schema)) {
 	}
 }
 
-// sound checks what structural schemas must have: a type everywhere, and patterns that are some.
+// validateStructural checks that every node of the schema has a type and that all patterns compile.
 func (s *Schema) sound(at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	if s.Type == "" && !s.IntOrString && !s.PreserveUnknownFields {
@@ -139,7 +140,7 @@ func (s *Schema) sound(at *field.Path) field.ErrorList {
 	return errs
 }
 
-// below returns the schema of a property; known is false for one that is pruned.
+// propertySchema returns the schema of the named property. known is false if the property would be pruned.
 func (s *Schema) below(name string) (schema *Schema, known bool) {
 	if p, ok := s.Properties[name]; ok {
 		return p, true
@@ -150,12 +151,13 @@ func (s *Schema) below(name string) (schema *Schema, known bool) {
 	return nil, s.PreserveUnknownFields
 }
 
-// ofEveryObject reports whether a field is one that every object has.
+// isStandardField reports whether name is apiVersion, kind or metadata, which every object has.
 func ofEveryObject(name string) bool {
 	return name == "apiVersion" || name == "kind" || name == "metadata"
 }
 
-// Prune takes off what a schema does not have, and returns the paths of that. root: value is a whole object.
+// Prune removes the fields of value that the schema does not define and returns their paths. root is true if value is a
+// top-level object.
 func (s *Schema) Prune(value any, root bool, path string) []string {
 	if s == nil {
 		return nil
@@ -185,7 +187,7 @@ func (s *Schema) Prune(value any, root bool, path string) []string {
 	return gone
 }
 
-// pruneMetadata takes off the fields that ObjectMeta does not have, and returns their paths.
+// pruneMetadata removes the fields that ObjectMeta does not define and returns their paths.
 func pruneMetadata(value any, path string) (gone []string) {
 	metadata, _ := value.(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(metadata)) {
@@ -197,8 +199,8 @@ func pruneMetadata(value any, path string) (gone []string) {
 	return gone
 }
 
-// Fill gives what is absent its default. A null counts as absent where the schema takes none: it is left out if there
-// is no default (pkg/apiserver/schema/defaulting PruneNonNullableNullsWithoutDefaults).
+// ApplyDefaults sets missing fields to their schema defaults. A null in a non-nullable field counts as missing and is
+// removed if there is no default (pkg/apiserver/schema/defaulting PruneNonNullableNullsWithoutDefaults).
 func (s *Schema) Fill(value any) {
 	if s == nil {
 		return
@@ -228,7 +230,7 @@ func (s *Schema) Fill(value any) {
 	}
 }
 
-// Validate checks a value that lies at a path.
+// Validate validates value against the schema and reports errors relative to the given field path.
 func (s *Schema) Validate(value any, at *field.Path) field.ErrorList {
 	if s == nil || value == nil && s.Nullable {
 		return nil
@@ -382,7 +384,8 @@ func (s *Schema) validateList(v []any, at *field.Path) field.ErrorList {
 	return errs
 }
 
-// compareVersions orders versions as clients prefer them: v2, v1, v1beta2, v1beta1, v1alpha1, then all others by name.
+// compareVersions ranks API versions by client preference: v2, v1, v1beta2, v1beta1, v1alpha1, then all others by name.
+// The result is positive if a is preferred.
 func compareVersions(a, b string) int {
 	x, y := rankOf(a), rankOf(b)
 	if c := slices.Compare(x[:], y[:]); c != 0 {
@@ -399,7 +402,7 @@ func rankOf(name string) [3]int {
 		return [3]int{}
 	}
 	var major, minor int
-	_, _ = fmt.Sscan(m[1], &major) // cannot fail: digits
-	_, _ = fmt.Sscan(m[3], &minor) // absent: 0
+	_, _ = fmt.Sscan(m[1], &major) // cannot fail: the regexp matched only digits
+	_, _ = fmt.Sscan(m[3], &minor) // minor stays 0 for a version without alpha or beta
 	return [3]int{map[string]int{"": 3, "beta": 2, "alpha": 1}[m[2]], major, minor}
 }

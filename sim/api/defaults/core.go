@@ -63,7 +63,8 @@ func endpointSlice(s *discoveryv1.EndpointSlice) {
 	}
 }
 
-// namespace: the label carries the name; one with a generated name gets it when the name is known.
+// defaultNamespace sets a Namespace's name label and phase. If the name is generated, the label is added later, once
+// the name is known.
 func namespace(n *corev1.Namespace) {
 	if n.Name != "" && n.Labels[corev1.LabelMetadataName] != n.Name {
 		if n.Labels == nil {
@@ -84,11 +85,11 @@ func node(n *corev1.Node) {
 
 func secret(s *corev1.Secret) {
 	setIfZero(&s.Type, corev1.SecretTypeOpaque)
-	// stringData is write-only: it wins over data (pkg/apis/core/v1/conversion.go).
+	// stringData is write-only and takes precedence over data (pkg/apis/core/v1/conversion.go).
 	if len(s.StringData) > 0 && s.Data == nil {
 		s.Data = make(map[string][]byte, len(s.StringData))
 	}
-	for k, v := range s.StringData { // any order: into a map
+	for k, v := range s.StringData { // any order: entries are copied into another map
 		s.Data[k] = []byte(v)
 	}
 	s.StringData = nil
@@ -106,12 +107,12 @@ func limitRange(l *corev1.LimitRange) {
 	}
 }
 
-// completed returns list with what it lacks of more.
+// withMissingResources adds to list each resource of more that list does not have, and returns it.
 func completed(list, more corev1.ResourceList) corev1.ResourceList {
 	if list == nil {
 		list = make(corev1.ResourceList, len(more))
 	}
-	for name, quantity := range more { // any order: into a map
+	for name, quantity := range more { // any order: entries are copied into another map
 		if _, set := list[name]; !set {
 			list[name] = quantity.DeepCopy()
 		}
@@ -146,7 +147,8 @@ func subjects(list []rbacv1.Subject) {
 	}
 }
 
-// autoscaler: without metrics it is the CPU, of which 80 % shall be used (pkg/apis/autoscaling/v2/defaults.go).
+// defaultHPA sets the defaults of a HorizontalPodAutoscaler. Without metrics, it targets 80% CPU utilization
+// (pkg/apis/autoscaling/v2/defaults.go).
 func autoscaler(h *autoscalingv2.HorizontalPodAutoscaler) {
 	setIfNil(&h.Spec.MinReplicas, 1)
 	if len(h.Spec.Metrics) == 0 {

@@ -21,7 +21,7 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// Set fills in the defaults of an object, which it changes. Kinds without defaults are left as they are.
+// Set fills in the defaults of obj in place. Kinds without defaults are left unchanged.
 func Set(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -44,7 +44,7 @@ func Set(obj runtime.Object) {
 	case *corev1.ReplicationController:
 		replicationController(o)
 	case *policyv1.PodDisruptionBudget:
-		// policy/v1 has none.
+		// A policy/v1 PodDisruptionBudget has no defaults.
 	case *schedulingv1.PriorityClass:
 		setIfNil(&o.PreemptionPolicy, corev1.PreemptLowerPriority)
 	case *discoveryv1.EndpointSlice:
@@ -54,7 +54,7 @@ func Set(obj runtime.Object) {
 	}
 }
 
-// setCore fills in the defaults of the rest of the core group and of what is only stored.
+// setOtherKinds fills in the defaults of the non-workload kinds that Set does not handle itself.
 func setCore(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Service:
@@ -107,7 +107,7 @@ func setCore(obj runtime.Object) {
 	}
 }
 
-// setIfZero gives field a value unless it has one.
+// setIfZero sets *field to value if it has the zero value.
 func setIfZero[T comparable](field *T, value T) {
 	var zero T
 	if *field == zero {
@@ -115,7 +115,7 @@ func setIfZero[T comparable](field *T, value T) {
 	}
 }
 
-// setIfNil gives a pointer field a value unless it has one.
+// setIfNil points *field at value if it is nil.
 func setIfNil[T any](field **T, value T) {
 	if *field == nil {
 		*field = &value
@@ -230,7 +230,7 @@ func replicationController(rc *corev1.ReplicationController) {
 
 func copyLabels(labels map[string]string) map[string]string {
 	c := make(map[string]string, len(labels))
-	for k, v := range labels { // any order: into a map
+	for k, v := range labels { // any order: entries are copied into another map
 		c[k] = v
 	}
 	return c

@@ -1,11 +1,11 @@
-// Package defaults fills in what the writer of an object left out, as kube-apiserver does with every body that it
-// decodes (pkg/apis/*/v1/defaults.go and zz_generated.defaults.go, v1.36).
+// Package defaults fills in the default values of API objects, as kube-apiserver does for every request body it decodes
+// (pkg/apis/*/v1/defaults.go and zz_generated.defaults.go, v1.36).
 //
-// It leaves out the defaults of volume types that no node of the cluster can mount, and differences between releases:
-// a field that came later than the cluster's release is defaulted all the same. What depends on the cluster's state
-// (Service addresses, tolerations, priority) is not a default but the work of the API server.
+// It leaves out volume types that simulated nodes cannot mount, and differences between releases: a field is defaulted
+// even if it is newer than the cluster's release. Values that depend on cluster state (Service IPs, tolerations,
+// priority) are not defaults and are set by the API server.
 //
-// What always holds: an object that was defaulted once does not change when it is defaulted again.
+// Defaulting is idempotent.
 //
-// It is driven by one call, Set. Start reading there, then pod.go.
+// Start reading at Set, the only entry point, then pod.go.
 package defaults

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// pod fills in a Pod: what a template has, and what only materializes in the Pod itself.
+// defaultPod sets the defaults of a Pod: those shared with pod templates, and those that apply only to actual Pods.
 func pod(p *corev1.Pod) {
 	for _, containers := range [...][]corev1.Container{p.Spec.Containers, p.Spec.InitContainers} {
 		for i := range containers {
@@ -32,21 +32,21 @@ func requestsFromLimits(r *corev1.ResourceRequirements) {
 	if r.Requests == nil {
 		r.Requests = make(corev1.ResourceList, len(r.Limits))
 	}
-	for name, limit := range r.Limits { // any order: into a map
+	for name, limit := range r.Limits { // any order: entries are copied into another map
 		if _, set := r.Requests[name]; !set {
 			r.Requests[name] = limit.DeepCopy()
 		}
 	}
 }
 
-// hostPorts: with host networking a container's port is the node's.
+// defaultHostPorts defaults each hostPort to its containerPort, as host networking requires.
 func hostPorts(ports []corev1.ContainerPort) {
 	for i := range ports {
 		setIfZero(&ports[i].HostPort, ports[i].ContainerPort)
 	}
 }
 
-// podSpec fills in the specification of a Pod or of a template.
+// defaultPodSpec sets the defaults of the spec of a Pod or pod template.
 func podSpec(s *corev1.PodSpec) {
 	setIfZero(&s.DNSPolicy, corev1.DNSClusterFirst)
 	setIfZero(&s.RestartPolicy, corev1.RestartPolicyAlways)
@@ -54,7 +54,7 @@ func podSpec(s *corev1.PodSpec) {
 	setIfNil(&s.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds)
 	setIfZero(&s.SchedulerName, corev1.DefaultSchedulerName)
 	if s.ServiceAccountName != "" {
-		s.DeprecatedServiceAccount = s.ServiceAccountName // one field inside (pkg/apis/core/v1/conversion.go)
+		s.DeprecatedServiceAccount = s.ServiceAccountName // both map to one internal field (pkg/apis/core/v1/conversion.go)
 	} else if s.DeprecatedServiceAccount != "" {
 		s.ServiceAccountName = s.DeprecatedServiceAccount
 	}
@@ -107,7 +107,8 @@ func container(c *corev1.Container) {
 	}
 }
 
-// pullPolicy is Always for the tag latest, which is also what no tag means; IfNotPresent for all else.
+// defaultPullPolicy returns Always if the image's tag is "latest", explicitly or by omission, and IfNotPresent
+// otherwise.
 func pullPolicy(image string) corev1.PullPolicy {
 	name, _, digested := strings.Cut(image, "@")
 	_, tag, tagged := strings.Cut(name[strings.LastIndexByte(name, '/')+1:], ":")
@@ -135,9 +136,9 @@ func httpGet(a *corev1.HTTPGetAction) {
 	setIfZero(&a.Scheme, corev1.URISchemeHTTP)
 }
 
-// roundUp rounds quantities up to thousandths.
+// roundUp rounds each quantity up to milli precision.
 func roundUp(list corev1.ResourceList) {
-	for name, quantity := range list { // any order: each value alone
+	for name, quantity := range list { // any order: each quantity is rounded independently
 		if quantity.RoundUp(resource.Milli) {
 			continue
 		}

@@ -1,7 +1,7 @@
-// Package discovery lists what an API server serves: groups, their versions, and the resources of each version. It
-// also writes the documents in which a server tells its clients about them.
+// Package discovery lists the API groups, versions and resources that an API server serves, and renders the discovery
+// documents that clients read.
 //
-// A Catalog never changes once it is made. Start reading at Builtin.
+// A Catalog is immutable once created. Start reading at Builtin.
 package discovery
 
 import (
@@ -24,51 +24,52 @@ import (
 	"ksim/sim/api/metrics"
 )
 
-// Models what discovery lists (apiserver pkg/endpoints/installer.go, apiextensions-apiserver
-// pkg/apiserver/customresource_discovery_controller.go, v0.36). Leaves out: deployments/rollback and the
-// replicationcontrollers of the group extensions, and that some releases store a kind in an older version.
+// Models the content of API discovery (apiserver pkg/endpoints/installer.go, apiextensions-apiserver
+// pkg/apiserver/customresource_discovery_controller.go, v0.36). Leaves out: deployments/rollback,
+// replicationcontrollers in the extensions group, and the older storage versions that some releases use.
 
-// Catalog is what one API server serves.
+// Catalog lists the API versions and resources that one API server serves.
 type Catalog struct {
 	Release  *api.Release
-	Versions []*Version // the groups by priority, and within a group the preferred version first
+	Versions []*Version // sorted by group priority, with each group's preferred version first
 }
 
-// Version is a version of a group.
+// Version is one version of an API group, with its resources.
 type Version struct {
 	schema.GroupVersion
 	Resources []Resource
-	Remote    bool // an APIService names another server for it
-	Stale     bool // that server is not available
+	Remote    bool // an APIService delegates this version to an aggregated API server
+	Stale     bool // the aggregated API server is unavailable
 
 	groupPriority, priority int
 }
 
-// Resource is a resource in one version.
+// Resource is the discovery entry of a resource in one API version.
 type Resource struct {
 	metav1.APIResource
-	Subresources []metav1.APIResource // their names are without the resource's: status
-	// Stored is the resource as ksim has it, possibly in another version or group. It is nil for bindings, component
-	// statuses and the resources of other servers.
+	Subresources []metav1.APIResource // named without the resource prefix, such as "status"
+	// Stored is ksim's definition of the resource, which may use another version or group. It is nil for bindings and for
+	// the resources of aggregated API servers.
 	Stored *api.Resource
 }
 
-// Service is an APIService that names another server.
+// APIService describes an APIService object that delegates to an aggregated API server.
 type Service struct {
 	schema.GroupVersion
 	GroupPriority, Priority int
 	Available               bool
 }
 
-// The priorities of the APIServices that a server registers itself. Those of built-in versions differ upstream, but
-// they give the order that the names of the versions give.
+// Priorities of the APIServices that an API server registers itself. Upstream uses different priorities for the
+// built-in versions, but they result in the same order as sorting by version name.
 const (
 	builtinPriority     = 15
 	customGroupPriority = 1000
 	customPriority      = 100
 )
 
-// groupPriorities: pkg/controlplane/apiserver/aggregator.go and cmd/kube-apiserver/app/aggregator.go, v1.36.
+// groupPriorities maps API groups to their discovery priority (pkg/controlplane/apiserver/aggregator.go and
+// cmd/kube-apiserver/app/aggregator.go, v1.36).
 var groupPriorities = map[string]int{
 	"": 18000, "apiregistration.k8s.io": 18000, "extensions": 17900, "apps": 17800, "events.k8s.io": 17750,
 	"authentication.k8s.io": 17700, "authorization.k8s.io": 17600, "autoscaling": 17500, "batch": 17400,
@@ -78,18 +79,18 @@ var groupPriorities = map[string]int{
 	"resource.k8s.io": 16200, "flowcontrol.apiserver.k8s.io": 16100, "storagemigration.k8s.io": 15800,
 }
 
-// The minor releases from which discovery says something new.
+// The first minor releases with each discovery feature.
 const (
-	hashesFrom            = 15 // storageVersionHash
+	hashesFrom            = 15 // discovery includes storageVersionHash
 	evictionV1From        = 22
-	serviceCollectionFrom = 23 // Services have the verb deletecollection
+	serviceCollectionFrom = 23 // Services support the deletecollection verb
 	singularsFrom         = 27 // built-in resources have a singularName
 )
 
-// subresourcesFrom has the first release of the subresources that not all releases have.
+// subresourceFirstMinor maps each subresource that older releases lack to the minor release that introduced it.
 var subresourcesFrom = map[string]int{"token": 12, "ephemeralcontainers": 23, "resize": 33}
 
-// Builtin returns what a release serves without CustomResourceDefinitions and APIServices.
+// Builtin returns the catalog of a release without any CustomResourceDefinitions or APIServices.
 func Builtin(release *api.Release) *Catalog {
 	c := &Catalog{Release: release}
 	core := schema.GroupVersion{Version: "v1"}
@@ -124,7 +125,7 @@ func (c *Catalog) addBuiltin(gv schema.GroupVersion, r Resource) {
 
 func builtin(release *api.Release, gv schema.GroupVersion, stored *api.Resource) Resource {
 	r := named(stored)
-	if gv.Group == "extensions" { // kubectl get all lists its kinds under their newer groups
+	if gv.Group == "extensions" { // kubectl get all lists these kinds under their newer groups
 		r.Categories = nil
 	}
 	if stored.Review {
@@ -149,7 +150,8 @@ func named(stored *api.Resource) Resource {
 		Namespaced: stored.Namespaced, ShortNames: stored.ShortNames, Categories: stored.Categories}}
 }
 
-// OwnKind returns an empty object of a subresource that has a kind of its own, with that kind; nil for all others.
+// SubresourceKind returns an empty object and the kind of a subresource that has its own kind, such as scale. It
+// returns nil for all other subresources.
 func OwnKind(subresource string) (api.Object, schema.GroupVersionKind) {
 	switch subresource {
 	case "scale":
@@ -164,7 +166,8 @@ func OwnKind(subresource string) (api.Object, schema.GroupVersionKind) {
 	return nil, schema.GroupVersionKind{}
 }
 
-// subresource says which kind and which verbs a subresource has (pkg/registry/*/storage, v1.36).
+// subresourceEntry returns the discovery entry of a subresource, including its kind and verbs (pkg/registry/*/storage,
+// v1.36).
 func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource, name string) metav1.APIResource {
 	s := metav1.APIResource{Name: name, Kind: of.GVK.Kind, Namespaced: of.Namespaced, Verbs: []string{"create"}}
 	if obj, gvk := OwnKind(name); obj != nil && gvk.Group != "" {
@@ -190,7 +193,7 @@ func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource,
 	case "finalize":
 		s.Verbs = []string{"update"}
 	case "scale":
-		if of.Definition == nil && gv.Version != "v1" { // each beta version had a Scale of its own
+		if of.Definition == nil && gv.Version != "v1" { // each beta API version had its own Scale kind
 			s.Group, s.Version = gv.Group, gv.Version
 		}
 		fallthrough
@@ -200,7 +203,8 @@ func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource,
 	return s
 }
 
-// hash stands for the version that a kind is stored in (apiserver pkg/endpoints/discovery/storageversionhash.go).
+// storageVersionHash returns the hash that identifies a kind's storage version (apiserver
+// pkg/endpoints/discovery/storageversionhash.go).
 func hash(release *api.Release, gvk schema.GroupVersionKind) string {
 	if release.Minor < hashesFrom {
 		return ""
@@ -209,8 +213,8 @@ func hash(release *api.Release, gvk schema.GroupVersionKind) string {
 	return base64.StdEncoding.EncodeToString(sum[:8])
 }
 
-// With returns a catalog that also has custom resources and APIServices. A built-in version hides others of its name,
-// and an APIService hides custom resources.
+// WithExtensions returns a copy of the catalog that also lists the given custom resources and APIServices. For the same
+// group and version, built-in resources take precedence over APIServices, and APIServices over custom resources.
 func (c *Catalog) With(customs []*api.Resource, services []Service) *Catalog {
 	all := &Catalog{Release: c.Release, Versions: slices.Clone(c.Versions)}
 	for _, s := range services {
@@ -252,7 +256,8 @@ func custom(release *api.Release, stored *api.Resource) Resource {
 	return r
 }
 
-// remote is the version of an APIService. Of other servers, ksim knows only the resources of the metrics server.
+// remoteVersion returns the Version served by an APIService. The only aggregated resources that ksim knows are those of
+// the metrics server.
 func remote(s Service) *Version {
 	v := &Version{GroupVersion: s.GroupVersion, Remote: true, Stale: !s.Available, groupPriority: s.GroupPriority,
 		priority: s.Priority}
@@ -264,8 +269,8 @@ func remote(s Service) *Version {
 	return v
 }
 
-// sort orders the versions (kube-aggregator pkg/apis/apiregistration/v1/helper SortedByGroupAndVersion). A group has
-// the highest priority that one of its versions asks for.
+// sort orders the versions by priority (kube-aggregator pkg/apis/apiregistration/v1/helper SortedByGroupAndVersion). A
+// group's priority is the highest among its versions.
 func (c *Catalog) sort() {
 	highest := map[string]int{}
 	for _, v := range c.Versions {
@@ -279,7 +284,7 @@ func (c *Catalog) sort() {
 	})
 }
 
-// Version returns a version of a group, or nil if it is not served.
+// Version returns the given group version, or nil if it is not served.
 func (c *Catalog) Version(gv schema.GroupVersion) *Version {
 	for _, v := range c.Versions {
 		if v.GroupVersion == gv {
@@ -289,7 +294,7 @@ func (c *Catalog) Version(gv schema.GroupVersion) *Version {
 	return nil
 }
 
-// Find returns the resource that a URL names, or nil if it is not served.
+// Find returns the resource with the given group version and plural name, or nil if it is not served.
 func (c *Catalog) Find(gv schema.GroupVersion, plural string) *Resource {
 	if v := c.Version(gv); v != nil {
 		for i := range v.Resources {

@@ -12,9 +12,9 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the documents of discovery (apiserver pkg/endpoints/discovery and its package aggregated, kube-aggregator
-// pkg/apiserver/handler_apis.go, v0.36), as JSON. Leaves out: YAML, protobuf, ETags, and merging what other API servers
-// of the cluster serve.
+// Models the discovery documents in JSON (apiserver pkg/endpoints/discovery and its aggregated subpackage,
+// kube-aggregator pkg/apiserver/handler_apis.go, v0.36). Leaves out: YAML, protobuf, ETags, and merging in the
+// resources served by the cluster's other API servers.
 
 // The minor releases that serve aggregated discovery by default (KEP-3352).
 const (
@@ -24,13 +24,13 @@ const (
 
 const jsonType = "application/json"
 
-// Target is a document of discovery.
+// Target identifies a discovery document.
 type Target struct {
-	Core bool // it is under /api, not under /apis
+	Core bool // the document is under /api rather than /apis
 	schema.GroupVersion
 }
 
-// Parse reads a path without its query. ok is false if it is not the path of such a document.
+// Parse parses a URL path without a query string. ok is false if the path does not name a discovery document.
 func Parse(path string) (t Target, ok bool) {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
 	t.Core = parts[0] == "api"
@@ -45,7 +45,7 @@ func Parse(path string) (t Target, ok bool) {
 	return t, ok
 }
 
-// Path is where the resources of a version are: /api/v1, /apis/apps/v1.
+// Path returns the URL path of a group version, such as /api/v1 or /apis/apps/v1.
 func Path(gv schema.GroupVersion) string {
 	if gv.Group == "" {
 		return "/api/" + gv.Version
@@ -53,7 +53,8 @@ func Path(gv schema.GroupVersion) string {
 	return "/apis/" + gv.String()
 }
 
-// Answer returns a document, in the form that the header Accept asks for. address is the server's own, with its port.
+// Serve returns a discovery document in the format selected by the Accept header. address is the server's own host and
+// port.
 func (c *Catalog) Answer(t Target, accept, address string) *api.Response {
 	var doc any
 	contentType, form := jsonType, c.aggregatedVersion(accept)
@@ -82,7 +83,7 @@ func (c *Catalog) Answer(t Target, accept, address string) *api.Response {
 	if doc == nil {
 		return &api.Response{Status: 404, Body: "404 page not found\n"}
 	}
-	text, _ := json.Marshal(doc) // cannot fail: the types have only strings and booleans
+	text, _ := json.Marshal(doc) // cannot fail: the documents contain only strings and booleans
 	return &api.Response{Status: 200, ContentType: contentType, Body: string(text) + "\n", Release: c.Release}
 }
 
@@ -136,7 +137,8 @@ func (v *Version) list() metav1.APIResourceList {
 	return list
 }
 
-// aggregated is everything under /api or under /apis in one document. Its two versions have the same fields.
+// aggregatedList returns the aggregated discovery document for /api or /apis. Its v2 and v2beta1 formats have the same
+// fields.
 func (c *Catalog) aggregated(core bool, form string) apidiscoveryv2.APIGroupDiscoveryList {
 	list := apidiscoveryv2.APIGroupDiscoveryList{
 		TypeMeta: metav1.TypeMeta{APIVersion: "apidiscovery.k8s.io/" + form, Kind: "APIGroupDiscoveryList"}}
@@ -162,7 +164,7 @@ func (c *Catalog) aggregated(core bool, form string) apidiscoveryv2.APIGroupDisc
 
 func (r *Resource) aggregated() apidiscoveryv2.APIResourceDiscovery {
 	kindOf := func(of *metav1.APIResource) *metav1.GroupVersionKind {
-		if of.Version == "" && r.Stored != nil && r.Stored.Definition != nil { // built-in kinds leave their version out
+		if of.Version == "" && r.Stored != nil && r.Stored.Definition != nil { // upstream omits the version for built-in kinds only
 			return (*metav1.GroupVersionKind)(new(r.Stored.GVK))
 		}
 		return &metav1.GroupVersionKind{Group: of.Group, Version: of.Version, Kind: of.Kind}

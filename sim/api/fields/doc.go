@@ -1,12 +1,12 @@
-// Package fields says of every field of the objects that something in a cluster acts on what becomes of it: whether it
-// acts, whether it could make no difference in a simulation, or whether a real cluster would behave differently for it
-// and people must be told; and from which release on the field exists.
+// Package fields classifies every field of the kinds that ksim models. A field is either modeled, irrelevant to a
+// simulation, or unmodeled although it matters in a real cluster, in which case users get a warning. The package also
+// records the release that introduced each field.
 //
-// It leaves out statuses, which the API server takes from controllers alone, and kinds that are only stored: of those
-// people are told as a whole.
+// It leaves out status fields, which only controllers write, and kinds that are only stored, for which users get one
+// warning per object.
 //
-// What always holds: every field of every such type has a row, which the package's test sees to by walking the types;
-// a row that no field has must go.
+// Every field of every modeled type has a table row and every row has a field; a test enforces this by walking the
+// types.
 //
-// It is driven by plain calls. Start reading at Check, then the table, pods first.
+// Start reading at Check, then table.txt, beginning with pods.
 package fields

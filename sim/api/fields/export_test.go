@@ -1,6 +1,6 @@
 package fields
 
-// Rows returns the verdict of each Type.field.
+// Rows returns the support level of each field, keyed by Type.field.
 func Rows() map[string]string {
 	all := map[string]string{}
 	for name, rows := range table {
@@ -11,7 +11,7 @@ func Rows() map[string]string {
 	return all
 }
 
-// Reasons returns what is said of each field that does not act.
+// Reasons returns the explanation for each field that is not modeled, keyed by Type.field.
 func Reasons() map[string]string {
 	all := map[string]string{}
 	for name, rows := range table {

@@ -11,43 +11,44 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// Kind says what is the matter with a field.
+// Kind is the reason why a field has no effect.
 type Kind uint8
 
-// The kinds.
+// Kinds of findings.
 const (
-	Unknown  Kind = iota + 1 // the release's API does not have it
-	Dropped                  // the release's API server takes it off: its feature is not on by default
-	Idle                     // nothing acts on it, where a real cluster would behave differently
-	Unstored                 // ksim's types lack it, since it came with a later release
+	Unknown  Kind = iota + 1 // the field does not exist in this release's API
+	Dropped                  // the API server drops the field because its feature gate is off by default
+	Idle                     // ksim ignores the field, although a real cluster would act on it
+	Unstored                 // the field is newer than the Go types that ksim is built with
 )
 
-// Finding is a field that is set and does not do what it says.
+// Finding describes a field that is set but has no effect.
 type Finding struct {
-	Path string // spec.containers[0].lifecycle.stopSignal
+	Path string // field path, such as spec.containers[0].lifecycle.stopSignal
 	Kind Kind
-	Why  string // what people are told, after the path
+	Why  string // explanation shown to the user after the path
 }
 
-// String tells people of a field.
+// String returns the warning shown to the user.
 func (f *Finding) String() string { return f.Path + " " + f.Why }
 
-// Check finds the fields of an object, as it was written, that do not do what they say in a release, in the order of
-// the types' fields.
+// Check returns a finding for each field set in obj that has no effect in the given minor release, in struct field
+// order. obj must be as the user wrote it, before defaulting.
 func Check(obj runtime.Object, minor int) []Finding {
 	c := &checker{minor: minor}
 	c.object(obj)
 	return c.found
 }
 
-// Drop takes off what the release's API server takes off (pkg/registry/*/strategy.go dropDisabledFields): fields whose
-// feature is not on by default.
+// Drop clears the fields whose feature gate is off by default in the given release, as its API server does
+// (pkg/registry/*/strategy.go dropDisabledFields).
 func Drop(obj runtime.Object, minor int) {
 	c := &checker{minor: minor, drop: true}
 	c.object(obj)
 }
 
-// Known reports whether a release's API has a field, which is named as in JSON. t is the struct that declares it.
+// Known reports whether a release's API has the field with the given JSON name. t is the struct that declares the
+// field.
 func Known(t reflect.Type, name string, minor int) bool { return table[t.Name()][name].known <= minor }
 
 type checker struct {
@@ -63,7 +64,7 @@ func (c *checker) object(obj runtime.Object) {
 	}
 }
 
-// fields looks at the fields of a struct that lies at a path.
+// checkStruct checks the fields of the struct v at the given path.
 func (c *checker) fields(v reflect.Value, path string) {
 	rows := table[v.Type().Name()]
 	for i := range v.NumField() {
@@ -74,18 +75,18 @@ func (c *checker) fields(v reflect.Value, path string) {
 			c.fields(v.Field(i), path)
 		default:
 			if name == "runAsNonRoot" && isUser(v.FieldByName("RunAsUser")) {
-				continue // the image's user does not matter
+				continue // with a non-root runAsUser, the image's user is irrelevant
 			}
 			c.field(v.Field(i), rows[name], join(path, name))
 		}
 	}
 }
 
-// isUser reports whether a runAsUser is set, to another than root.
+// isNonRootUser reports whether a runAsUser field is set to a nonzero UID.
 func isUser(v reflect.Value) bool { return v.IsValid() && !v.IsNil() && v.Elem().Int() != 0 }
 
-// nameOf returns the JSON name of a field; inline is a struct whose fields are those of the outer one. TypeMeta and
-// statuses are skipped.
+// jsonName returns the JSON name of a struct field. inline is true for an embedded struct, and skip is true for
+// TypeMeta, status and fields that are not serialized.
 func nameOf(f reflect.StructField) (name string, inline, skip bool) {
 	name, _, _ = strings.Cut(f.Tag.Get("json"), ",")
 	switch {
@@ -139,7 +140,7 @@ func (c *checker) tell(path string, kind Kind, format string, args ...any) {
 
 func release(minor int) string { return "v1." + strconv.Itoa(minor) }
 
-// below looks at what a field holds: structs whose types have rows.
+// checkChildren descends into the structs within v whose types are in the field table.
 func (c *checker) below(v reflect.Value, path string) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -155,7 +156,7 @@ func (c *checker) below(v reflect.Value, path string) {
 	}
 }
 
-// empty reports whether a field is not set.
+// isUnset reports whether a field is empty or has its zero value.
 func empty(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Slice, reflect.Map:
@@ -166,7 +167,8 @@ func empty(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// usual reports whether a value, or each of a list, is one that means what happens anyway.
+// isNoOpValue reports whether v, or each of its elements, is one of the given values, which match what ksim does
+// anyway.
 func usual(v reflect.Value, values []string) bool {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -189,11 +191,11 @@ func usual(v reflect.Value, values []string) bool {
 	return slices.Contains(values, text)
 }
 
-// inContext is the row of a field where that depends on what stands around it.
+// rowInContext returns the row that applies to a field whose classification depends on its path and value.
 func inContext(r row, v reflect.Value, path string) row {
 	if strings.HasSuffix(path, "].restartPolicy") {
 		always := v.Kind() == reflect.Pointer && v.Elem().String() == "Always"
-		if !always || !strings.Contains(path, "initContainers[") { // else a sidecar
+		if !always || !strings.Contains(path, "initContainers[") { // only the sidecar form of restartPolicy is modeled
 			return row{verdict: warns, known: 28, on: 35, why: "the restart policy of the pod decides"}
 		}
 	}

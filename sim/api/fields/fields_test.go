@@ -17,7 +17,7 @@ import (
 	"ksim/sim/api/fields"
 )
 
-// Every field that somebody can write in an object on which something acts has a row, and every row a field.
+// Every writable field of a modeled kind must have a table row, and every row must match a field.
 func TestEveryFieldIsSaidToActToBeHarmlessOrToWarn(t *testing.T) {
 	rows := fields.Rows()
 	used := map[string]bool{}
@@ -56,14 +56,14 @@ func TestEveryFieldIsSaidToActToBeHarmlessOrToWarn(t *testing.T) {
 			walk(reflect.TypeOf(r.New()))
 		}
 	}
-	for key, verdict := range rows { // any order: each is checked alone
+	for key, verdict := range rows { // any order: each row is checked independently
 		assert.True(t, used[key], "no field is %s", key)
 		assert.NotEmpty(t, verdict, key)
 	}
 }
 
 func TestARowThatIsNotSimplyTrueSaysWhy(t *testing.T) {
-	for key, why := range fields.Reasons() { // any order: each is checked alone
+	for key, why := range fields.Reasons() { // any order: each row is checked independently
 		assert.NotEmpty(t, why, key)
 		assert.NotContains(t, why, "=", "%s: an option that is not one", key)
 	}

@@ -9,12 +9,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// later lists the fields that came after the version of k8s.io/api that ksim is built with. tools/upstream writes it.
+// laterFields lists the fields that are newer than the k8s.io/api version that ksim is built with. tools/upstream
+// generates it.
 //
 //go:embed later.txt
 var later string
 
-// Later returns the finding for a path that the object's Go type lacks, if a later release has that field; else nil.
+// CheckNewerField returns a finding if path names a field that obj's Go type lacks but a later release adds. Otherwise
+// it returns nil.
 func Later(obj runtime.Object, path string, minor int) *Finding {
 	t, steps := reflect.TypeOf(obj), strings.Split(path, ".")
 	for _, step := range steps[:len(steps)-1] {
@@ -35,7 +37,7 @@ func Later(obj runtime.Object, path string, minor int) *Finding {
 	}
 }
 
-// element returns what a pointer leads to, or what a list is of.
+// elementType strips pointers and slices from t.
 func element(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
@@ -43,7 +45,8 @@ func element(t reflect.Type) reflect.Type {
 	return t
 }
 
-// typeOf returns the type of a field, or of a map's values; nil: there is no such field.
+// fieldType returns the type of the named field, or the value type if t is a map. It returns nil if there is no such
+// field.
 func typeOf(t reflect.Type, name string) reflect.Type {
 	t = element(t)
 	switch t.Kind() {
@@ -59,7 +62,8 @@ func typeOf(t reflect.Type, name string) reflect.Type {
 	return nil
 }
 
-// cameWith returns the minor release that added a field to a type, or to one that it embeds; 0: none did.
+// introducedIn returns the minor release that added the named field to t or to a type that t embeds, or 0 if it is not
+// listed in laterFields.
 func cameWith(t reflect.Type, name string) int {
 	if t.Kind() != reflect.Struct {
 		return 0

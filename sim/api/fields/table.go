@@ -6,31 +6,31 @@ import (
 	"strings"
 )
 
-// verdict is what becomes of a field.
+// supportLevel says how ksim treats a field.
 type verdict uint8
 
 const (
-	acts     verdict = iota + 1 // something acts on it; the fields below it have rows of their own
-	harmless                    // no difference in a simulation: containers execute nothing, images are not pulled ...
-	warns                       // a real cluster would behave differently for it
+	acts     verdict = iota + 1 // ksim acts on the field; its nested fields have their own rows
+	harmless                    // irrelevant in a simulation, for example because containers run no code and images are not pulled
+	warns                       // ksim ignores the field and warns, because a real cluster would behave differently
 )
 
-// never is the release of what no release has switched on by default.
+// neverEnabled is the placeholder release for a feature that no release enables by default.
 const never = 1 << 30
 
-// row is what is known of a field.
+// row is the field table's entry for one field.
 type row struct {
 	verdict verdict
-	known   int      // first minor whose API has the field; 0: all
-	on      int      // first minor that takes it without a feature gate: others drop it; 0: known
-	unless  []string // values that mean what happens anyway
-	why     string   // for people: what does not happen
+	known   int      // first minor release whose API has the field; 0 means all
+	on      int      // first minor release that accepts the field without a feature gate; 0 means the same as addedMinor
+	unless  []string // values that match what ksim does anyway and need no warning
+	why     string   // user-facing explanation of the behavior that is missing
 }
 
 //go:embed table.txt
 var written string
 
-// table has the rows of each type, by the name of the field; table.txt says how they are written.
+// table maps a type name and a JSON field name to the field's row. The format is described in table.txt.
 var table = parse(written)
 
 func parse(text string) map[string]map[string]row {
@@ -81,7 +81,7 @@ func minor(text string) int {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {
-		panic(err) // cannot fail: the table is constant, and tests read it
+		panic(err) // cannot fail: the table is embedded and parsed by the tests
 	}
 	return n
 }

@@ -16,16 +16,16 @@ import (
 	"ksim/sim/api/markers"
 )
 
-// converter is all that the library needs to know of a kind. It takes all versions of a custom resource to have the
-// same fields.
+// converter implements the type and version conversions that the managedfields library needs for one kind. It assumes
+// that all versions of a custom resource have the same fields.
 type converter struct {
-	resource *api.Resource // in the version of the writes
+	resource *api.Resource // the resource in the API version used by the writes
 	stored   *api.Resource
 	markers  markers.Table
-	schemas  map[string]typed.ParseableType // by shapeOf
+	schemas  map[string]typed.ParseableType // keyed by the result of layoutVersion
 }
 
-// shapeOf returns a version if its fields are not those of the stored one, and otherwise "".
+// layoutVersion returns gv as a string if its field layout differs from that of the storage version, and "" otherwise.
 func (c *converter) shapeOf(gv schema.GroupVersion) string {
 	if gv.Empty() {
 		gv = c.resource.GVK.GroupVersion()
@@ -54,7 +54,7 @@ func (c *converter) ObjectToTyped(obj runtime.Object, options ...typed.Validatio
 	s := c.schemaOf(obj)
 	if u, ok := obj.(*unstructured.Unstructured); ok {
 		v, err := s.FromUnstructured(u.Object, options...)
-		if err != nil { // which mistakes the library has found depends on the order of maps
+		if err != nil { // validate again in key order: the library's errors depend on map iteration order
 			_, err = typed.AsTyped(ordered{value.NewValueInterface(u.Object)}, s.Schema, s.TypeRef, options...)
 		}
 		return v, err
@@ -63,7 +63,7 @@ func (c *converter) ObjectToTyped(obj runtime.Object, options ...typed.Validatio
 }
 
 func (c *converter) TypedToObject(v *typed.TypedValue) (runtime.Object, error) {
-	content, _ := v.AsValue().Unstructured().(map[string]any) // every schema is that of an object
+	content, _ := v.AsValue().Unstructured().(map[string]any) // the root of every schema is an object
 	return &unstructured.Unstructured{Object: content}, nil
 }
 
@@ -94,17 +94,17 @@ func (c *converter) New(schema.GroupVersionKind) (runtime.Object, error) {
 	return c.resource.New(), nil
 }
 
-// Default leaves the defaults to the API server, which sets them after each kind of patch.
+// Default does nothing, because the API server applies defaults after every kind of patch.
 func (c *converter) Default(runtime.Object) {}
 
-// Convert and ConvertFieldLabel are part of an interface; the library does not call them.
+// Convert and ConvertFieldLabel exist only to satisfy an interface; the library never calls them.
 func (c *converter) Convert(_, _, _ any) error { return errors.ErrUnsupported }
 
 func (c *converter) ConvertFieldLabel(schema.GroupVersionKind, string, string) (string, string, error) {
 	return "", "", errors.ErrUnsupported
 }
 
-// ordered is a value whose maps are validated in the order of their keys.
+// orderedValue wraps a value so that its maps are validated in key order.
 type ordered struct{ value.Value }
 
 type orderedList struct{ value.List }
@@ -115,7 +115,7 @@ func (o ordered) AsListUsing(value.Allocator) value.List { return orderedList{o.
 
 func (o ordered) AsMapUsing(value.Allocator) value.Map { return orderedMap{o.AsMap()} }
 
-// Format keeps this type out of the library's messages.
+// Format prints the wrapped value, so that the wrapper does not appear in the library's error messages.
 func (o ordered) Format(f fmt.State, verb rune) { fmt.Fprintf(f, fmt.FormatString(f, verb), o.Value) }
 
 func (l orderedList) AtUsing(_ value.Allocator, i int) value.Value { return ordered{l.At(i)} }

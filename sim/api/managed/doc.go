@@ -1,17 +1,18 @@
-// Package managed keeps metadata.managedFields, which says who has set which field of an object, and merges what
-// clients apply on the server. k8s.io/apimachinery/pkg/util/managedfields does the work; this package gives it schemas
-// and virtual time.
+// Package managed maintains metadata.managedFields, which records the manager that set each field of an object, and
+// implements server-side apply. k8s.io/apimachinery/pkg/util/managedfields does the work; this package supplies it with
+// schemas and virtual time.
 //
-// That library needs about a millisecond for a write, many times as long as all the rest. So an object is in one of two
-// states:
+// That library takes about a millisecond per write, many times the cost of everything else, so each object is in one of
+// two states:
 //
-//   - Tracked: it stores its entries, and each write updates them, as in a real cluster. An object is tracked from the
-//     first write that applies it on the server, sets its entries, or has Request.Managed, as those of real clients do.
-//   - Not tracked: it stores none, and Sizes estimates by how much they would make the database grow. The writes of
-//     kubectl and of autoscalers are noted, and Owners.Of computes the entries from these notes when they are needed.
-//     The changes between two notes go to the component that usually makes them.
+//   - Tracked: the object stores its entries and every write updates them, as in a real cluster. Tracking starts with
+//     the first write that is a server-side apply, sets managedFields, or has Request.ManagedFields set, as requests
+//     from real clients do.
+//   - Untracked: the object stores no entries, and SizeEstimator estimates how much they would add to the database.
+//     Writes by kubectl and autoscalers are recorded, and Owners.EntriesOf computes the entries from those records on
+//     demand. Changes between two recorded writes are attributed to the component that usually makes them.
 //
-// What always holds: no result depends on the wall clock or on the order of a map, and no argument is changed.
+// No result depends on the wall clock or on map iteration order, and no argument is modified.
 //
-// Start reading at Owners.Update, then Owners.Of.
+// Start reading at Owners.Update, then Owners.EntriesOf.
 package managed

@@ -14,29 +14,30 @@ import (
 	"ksim/sim/api"
 )
 
-// history stands for the entries of an object that stores none.
+// history holds the recorded writes from which the managedFields of an untracked object are computed.
 type history struct {
 	notes   []note
-	cleared bool // the object really has no entries
+	cleared bool // a write has explicitly cleared the object's managedFields
 }
 
-// note is a write whose effect on the entries has not been computed, and the object that it has stored.
+// recordedWrite is a write whose effect on managedFields has not been computed yet, together with the object it stored.
 type note struct {
 	*Write
 	stored api.Object
 }
 
-// chosen: only a loop writes one object more often, and its latest writes then replace its earlier ones.
+// maxRecordedWrites limits the history of one object. A heuristic: only a loop writes an object more often, and its
+// newer writes then displace its older ones.
 const maxNotes = 100
 
-// Note remembers a write to an object that is not tracked. It keeps w and its objects.
+// Record adds a write to the history of an untracked object. It retains w and its objects.
 func (o *Owners) Note(w *Write, stored api.Object) {
 	h := o.histories[stored.GetUID()]
 	if h == nil {
 		h = &history{}
 		o.histories[stored.GetUID()] = h
 	}
-	h.notes = slices.DeleteFunc(h.notes, func(n note) bool { // a restore of etcd has undone these
+	h.notes = slices.DeleteFunc(h.notes, func(n note) bool { // drop the writes that an etcd restore has undone
 		return w.Old != nil && api.Revision(n.stored) > api.Revision(w.Old)
 	})
 	h.notes = append(h.notes, note{w, stored})
@@ -45,13 +46,15 @@ func (o *Owners) Note(w *Write, stored api.Object) {
 	}
 }
 
-// Clear remembers that a write has left an object without entries. It gets none until somebody applies it.
+// Clear records that a write has removed all of an object's managedFields. They stay empty until the next server-side
+// apply.
 func (o *Owners) Clear(obj api.Object) { o.histories[obj.GetUID()] = &history{cleared: true} }
 
-// Forget drops what is known of an object that is gone.
+// Forget discards the history of a deleted object.
 func (o *Owners) Forget(obj api.Object) { delete(o.histories, obj.GetUID()) }
 
-// Of returns the entries of a stored object: its own, or those that follow from its history.
+// EntriesOf returns the managedFields of a stored object: its own if it is tracked, or else those computed from its
+// history.
 func (o *Owners) Of(r *api.Resource, obj api.Object) Entries {
 	h := o.histories[obj.GetUID()]
 	if h == nil {
@@ -76,17 +79,17 @@ func (o *Owners) Of(r *api.Resource, obj api.Object) Entries {
 	return past.entries
 }
 
-// replay is an object at one point of its history.
+// replay holds the state of an object while its history is replayed.
 type replay struct {
 	owners   *Owners
 	resource *api.Resource
-	object   api.Object // nil: it does not exist yet
+	object   api.Object // nil before the object is created
 	entries  Entries
 	time     metav1.Time
 }
 
-// catchUp adds the writes of built-in components that have led to a later version: its creation, a write of the object
-// and a write of its status, as far as these are needed.
+// catchUp infers the writes by built-in components that lead to a later version of the object: a create, an update and
+// a status update, as needed.
 func (r *replay) catchUp(later api.Object) {
 	if r.object != nil && r.object.GetResourceVersion() == later.GetResourceVersion() {
 		return
@@ -127,7 +130,7 @@ const (
 	kubelet           = "kubelet"
 )
 
-// creatorOf returns the component that creates objects such as this one.
+// creatorOf returns the name of the component that typically creates obj.
 func creatorOf(r *api.Resource, obj api.Object) string {
 	name := obj.GetName()
 	switch {
@@ -147,7 +150,7 @@ func creatorOf(r *api.Resource, obj api.Object) string {
 	return "kubeadm"
 }
 
-// updaterOf returns the component that changes objects such as this one, or their status.
+// updaterOf returns the name of the component that typically updates obj or the given subresource.
 func updaterOf(r *api.Resource, obj api.Object, subresource string) string {
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -175,7 +178,7 @@ func updaterOf(r *api.Resource, obj api.Object, subresource string) string {
 		case strings.HasPrefix(o.Name, "apiserver-"):
 			return apiServer
 		}
-		return o.Name // a lock has the name of its program
+		return o.Name // a leader election Lease is named after its component
 	}
 	if r == api.CustomResourceDefinitions || r == api.APIServices || obj.GetName() == "kubernetes" {
 		return apiServer
@@ -183,7 +186,7 @@ func updaterOf(r *api.Resource, obj api.Object, subresource string) string {
 	return controllerManager
 }
 
-// asWritten returns a copy of an object without what the API server adds by itself, which belongs to nobody.
+// withoutServerFields returns a copy of obj without the fields that the API server sets itself, which have no manager.
 func asWritten(obj api.Object) api.Object {
 	obj = obj.DeepCopyObject().(api.Object)
 	obj.SetDeletionTimestamp(nil)
@@ -197,7 +200,7 @@ func asWritten(obj api.Object) api.Object {
 	return obj
 }
 
-// withoutAdmission takes from a pod what admission, its strategy and its binding have added.
+// stripAdmittedFields removes the pod fields that were added by admission, the create strategy and binding.
 func withoutAdmission(pod *corev1.Pod) {
 	const token = "kube-api-access-"
 	spec := &pod.Spec
@@ -229,7 +232,7 @@ func withoutAdmission(pod *corev1.Pod) {
 	})
 }
 
-// asCreated returns a copy of an object without what is written only after its creation.
+// asCreated returns a copy of obj without the fields that are only set after creation.
 func asCreated(r *api.Resource, obj api.Object) api.Object {
 	if !r.HasSub("status") {
 		return obj.DeepCopyObject().(api.Object)
@@ -241,8 +244,8 @@ func asCreated(r *api.Resource, obj api.Object) api.Object {
 	return created
 }
 
-// withStatusOf returns a copy of obj with the status of old. The revision of a Deployment counts as status, because its
-// controller writes both together.
+// withStatusOf returns a copy of obj with the status of old. A Deployment's revision annotation counts as status,
+// because its controller writes both together.
 func withStatusOf(old, obj api.Object) api.Object {
 	mixed := obj.DeepCopyObject().(api.Object)
 	if u, ok := mixed.(*unstructured.Unstructured); ok {
@@ -266,7 +269,8 @@ func fieldOf(obj api.Object, name string) reflect.Value {
 	return reflect.ValueOf(obj).Elem().FieldByName(name)
 }
 
-// latestTime returns the time of the latest write that an object tells of: in its conditions, or as a lease.
+// latestTime returns the latest write time recorded in obj: a Lease's renew time, or the newest timestamp in its
+// conditions.
 func latestTime(obj api.Object) (latest metav1.Time) {
 	if lease, ok := obj.(*coordinationv1.Lease); ok && lease.Spec.RenewTime != nil {
 		return metav1.Unix(lease.Spec.RenewTime.Unix(), 0)

@@ -23,38 +23,39 @@ import (
 	"ksim/sim/api/markers"
 )
 
-// Models managed fields and server-side apply (apimachinery pkg/util/managedfields, v0.37): the library itself, for
-// objects, their status and their scale. Leaves out: differences between releases after v1.18; the entries of an object
-// that is not tracked are missing in watches and in etcd, and those of built-in components are then inferred.
+// Models managed fields and server-side apply (apimachinery pkg/util/managedfields, v0.37): objects, their status and
+// their scale, using the upstream library itself. Leaves out: differences between releases after v1.18. For an
+// untracked object, managedFields are missing from watches and etcd, and the entries of built-in components are
+// inferred.
 
-// Entries are the managedFields of an object.
+// Entries is the managedFields list of an object.
 type Entries = []metav1.ManagedFieldsEntry
 
-// Owners knows who owns which fields in one simulation.
+// Owners computes field ownership for all objects of one simulation.
 type Owners struct {
 	markers    markers.Table
 	converters map[schema.GroupVersionKind]*converter
 	histories  map[types.UID]*history
 }
 
-// NewOwners makes the memory of one simulation.
+// NewOwners returns an empty Owners for one simulation.
 func NewOwners() *Owners {
 	return &Owners{converters: map[schema.GroupVersionKind]*converter{}, histories: map[types.UID]*history{}}
 }
 
-// Write is one write of an object.
+// Write describes one write to an object.
 type Write struct {
 	Resource    *api.Resource
-	View        *api.View // the version that the client speaks; nil: the stored one
+	View        *api.View // the client's API version; nil for the storage version
 	Subresource string
 	Manager     string
 	Time        metav1.Time
-	Old         api.Object           // as it is stored; nil: the write creates it
-	Scale       *autoscalingv1.Scale // of Old, if the write is one of its scale
-	New         api.Object           // what the client wants the object or its scale to be, before admission
+	Old         api.Object           // the stored object; nil for a create
+	Scale       *autoscalingv1.Scale // the Scale of Old, for a write to the scale subresource
+	New         api.Object           // the object or Scale that the client sent, before admission
 }
 
-// Update returns the entries of an object after a write other than an apply. before are those of w.Old.
+// Update returns an object's managedFields after a write other than an apply. before holds the managedFields of w.Old.
 func (o *Owners) Update(w *Write, before Entries) Entries {
 	next := w.New.DeepCopyObject().(api.Object)
 	api.SetDefaults(next)
@@ -66,14 +67,14 @@ func (o *Owners) Update(w *Write, before Entries) Entries {
 	result, err := o.run(w, before, next, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
 		return m.Update(live, next, w.Manager)
 	})
-	if err != nil { // such an object is invalid, and validation says so in better words
+	if err != nil { // the object is invalid, and validation will report that with a better message
 		return before
 	}
 	return result.GetManagedFields()
 }
 
-// Apply merges w.New, which is unstructured, into the object or its scale. The result has the entries of the whole
-// object. Errors: a StatusError for conflicts and for a wrong kind; others if w.New does not fit the schema.
+// Apply merges the unstructured w.New into the object or its Scale. The result carries the managedFields of the whole
+// object. It returns a StatusError for conflicts or a wrong kind, and a plain error if w.New does not match the schema.
 func (o *Owners) Apply(w *Write, before Entries, force bool) (api.Object, error) {
 	result, err := o.run(w, before, nil, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
 		return m.Apply(live, w.New, w.Manager, force)
@@ -102,7 +103,7 @@ func isUntyped(obj api.Object) bool {
 	return untyped
 }
 
-// written returns the resource of what the client writes.
+// bodyResource returns the resource that describes the request body.
 func (w *Write) written() *api.Resource {
 	if w.Scale != nil {
 		return api.Scales()
@@ -113,7 +114,7 @@ func (w *Write) written() *api.Resource {
 	return w.Resource
 }
 
-// shown returns an object in the client's version.
+// toClientVersion converts obj to the client's API version.
 func (w *Write) shown(obj api.Object) (api.Object, error) {
 	if w.View == nil || w.Scale != nil {
 		return w.Resource.InVersion(obj), nil
@@ -121,7 +122,8 @@ func (w *Write) shown(obj api.Object) (api.Object, error) {
 	return w.View.Show(obj)
 }
 
-// run calls the library with a copy of the old object. It may change next, which is nil for an apply.
+// runFieldManager invokes call with a field manager and a copy of the old object. It may modify next, which is nil for
+// an apply.
 func (o *Owners) run(w *Write, before Entries, next api.Object,
 	call func(*managedfields.FieldManager, api.Object) (runtime.Object, error)) (api.Object, error) {
 	live := w.written().New()
@@ -158,7 +160,7 @@ func (o *Owners) run(w *Write, before Entries, next api.Object,
 func (o *Owners) manager(w *Write, before Entries) *managedfields.FieldManager {
 	r := w.written()
 	c := o.converters[r.GVK]
-	if c == nil || c.resource.Version != r.Version { // a definition may have changed
+	if c == nil || c.resource.Version != r.Version { // the CRD may have changed since the converter was cached
 		if o.markers == nil {
 			o.markers = markers.Read()
 		}
@@ -177,7 +179,7 @@ func (o *Owners) manager(w *Write, before Entries) *managedfields.FieldManager {
 	return m
 }
 
-// versionsOf returns the versions that a write compares: its own, and those that others have written in.
+// versionsOf returns the API versions involved in a write: its own and those of the existing managedFields entries.
 func versionsOf(r *api.Resource, before Entries) []string {
 	versions := []string{r.GVK.GroupVersion().String()}
 	for _, e := range before {
@@ -188,8 +190,8 @@ func versionsOf(r *api.Resource, before Entries) []string {
 	return versions
 }
 
-// ownable leaves out the fields that a write of this subresource cannot change (pkg/registry/*/strategy.go
-// GetResetFields, v1.36).
+// resetFieldsFilter returns a filter that excludes the fields that a write to the subresource cannot change
+// (pkg/registry/*/strategy.go GetResetFields, v1.36).
 func ownable(r *api.Resource, subresource string) fieldpath.Filter {
 	var reset []string
 	switch {
@@ -230,8 +232,9 @@ func scaleHandler(r *api.Resource, entries Entries) *managedfields.ScaleHandler 
 	return managedfields.NewScaleHandler(entries, r.GVK.GroupVersion(), paths)
 }
 
-// ranks hides virtual time from the library, which stamps an entry with the wall clock and then compares the times of
-// all. In place of its time each entry gets its rank, as a second in 1970: so the wall clock is always the latest.
+// timeRanks hides virtual time from the managedfields library, which stamps the updated entry with the wall clock and
+// then compares all timestamps. Each existing timestamp is replaced by its rank, as a second in 1970, so the wall clock
+// is always the latest.
 type ranks []int64
 
 func ranksOf(entries Entries) (r ranks) {
@@ -259,8 +262,7 @@ func (r ranks) hide(entries Entries) Entries {
 	return hidden
 }
 
-// restore gives the entries their times back, and now to the one that the library has stamped. It sorts them as the
-// library does.
+// restore reverses encode and sets the newly stamped entry's time to now. It sorts the entries as the library does.
 func (r ranks) restore(entries Entries, now metav1.Time) Entries {
 	for i, e := range entries {
 		if rank := secondOf(e); rank > int64(len(r)) {

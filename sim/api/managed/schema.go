@@ -20,13 +20,14 @@ import (
 	"ksim/sim/api/markers"
 )
 
-// A real API server makes the library's schemas from its OpenAPI documents (kube-openapi pkg/schemaconv, v0.37). This
-// file follows the same rules, but starts from the Go type or the definition of a single kind.
+// A real API server builds structured-merge-diff schemas from its OpenAPI documents (kube-openapi pkg/schemaconv,
+// v0.37). This file follows the same rules, but starts from the Go type or CRD of a single kind.
 
-// The library's names for a value of any type: one that is owned as a whole, and one whose maps are owned key by key.
+// untypedAtomic and untypedDeduced are structured-merge-diff's type names for arbitrary values. The first is owned as a
+// whole; the maps of the second are owned key by key.
 const anyWhole, anyByKey = "__untyped_atomic_", "__untyped_deduced_"
 
-// schemaOf returns the schema of a resource's objects.
+// schemaOf returns the structured-merge-diff schema of a resource.
 func schemaOf(r *api.Resource, table markers.Table) typed.ParseableType {
 	b := builder{table, slices.Clone(typed.DeducedParseableType.Schema.Types)}
 	var root smd.TypeRef
@@ -43,8 +44,8 @@ func schemaOf(r *api.Resource, table markers.Table) typed.ParseableType {
 	return typed.ParseableType{TypeRef: root, Schema: &smd.Schema{Types: b.types}}
 }
 
-// untypedSchema stands for the schemas of the built-in kinds that have no Go type here, such as APIService. All their
-// lists are atomic, except for the conditions.
+// untypedSchema approximates the schemas of built-in kinds that have no Go type in ksim, such as APIService. All of
+// their lists are atomic except for the conditions.
 func untypedSchema() *crd.Schema {
 	conditions := &crd.Schema{Type: "array", ListType: "map", ListMapKeys: []string{"type"}, Items: &crd.Schema{}}
 	names := &crd.Schema{Type: "object", Properties: map[string]*crd.Schema{"kind": {}, "listKind": {}, "plural": {},
@@ -56,7 +57,7 @@ func untypedSchema() *crd.Schema {
 		"status": with("conditions", conditions)}}
 }
 
-// builder collects the named types of one schema.
+// schemaBuilder collects the named types of one structured-merge-diff schema.
 type builder struct {
 	markers markers.Table
 	types   []smd.TypeDef
@@ -81,14 +82,14 @@ func relationship(mapType string) smd.ElementRelationship {
 	return smd.Separable
 }
 
-// ofGo returns the schema of a Go type in a field with these markers.
+// fromGoType returns the schema of Go type t for a field with markers m.
 func (b *builder) ofGo(t reflect.Type, m markers.Markers) smd.TypeRef {
 	switch kind := t.Kind(); {
 	case kind == reflect.Pointer:
 		return b.ofGo(t.Elem(), m)
 	case t == reflect.TypeFor[runtime.RawExtension]() || t == reflect.TypeFor[metav1.FieldsV1]():
 		return named(anyWhole)
-	case reflect.PointerTo(t).Implements(marshaler): // a time, an amount, a number or a name
+	case reflect.PointerTo(t).Implements(marshaler): // custom JSON types such as times, quantities and IntOrString
 		return scalar(smd.Untyped)
 	case kind == reflect.String, kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		return scalar(smd.String)
@@ -138,14 +139,15 @@ func (b *builder) fieldsOf(t reflect.Type) (fields []smd.StructField) {
 	return fields
 }
 
-// ofObject returns the schema of a custom resource, which has a kind and metadata whatever its definition says.
+// fromCRDRoot returns the schema of a whole custom resource, which has apiVersion, kind and metadata regardless of its
+// CRD.
 func (b *builder) ofObject(s *crd.Schema) smd.TypeRef {
 	object := *s
 	object.Type, object.EmbeddedResource = "object", true
 	return b.ofCustom(&object, false)
 }
 
-// ofCustom returns a part of the schema of a custom resource. open: a part above it preserves unknown fields.
+// fromCRDSchema converts one node of a CRD schema. open is true if an ancestor preserves unknown fields.
 func (b *builder) ofCustom(s *crd.Schema, open bool) smd.TypeRef {
 	if s == nil {
 		return named(anyWhole)

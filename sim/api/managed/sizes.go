@@ -13,30 +13,30 @@ import (
 	"ksim/sim/api"
 )
 
-// Sizes estimates how large managedFields would be in an object that is not tracked (meta/v1 generated.proto
-// ManagedFieldsEntry, structured-merge-diff fieldpath/serialize.go, v0.36). The object is taken to have two owners: one
-// of its status, one of the rest. The estimate leaves out further owners, and the second keys of lists.
+// SizeEstimator estimates how many bytes managedFields would add to an untracked object (meta/v1 generated.proto
+// ManagedFieldsEntry, structured-merge-diff fieldpath/serialize.go, v0.36). It assumes two managers, one for the status
+// and one for everything else, and ignores additional managers and secondary list keys.
 //
-// It remembers what it has found out about types, and about objects that are alike.
+// It caches its results per type and per group of similar objects.
 type Sizes struct {
 	owned  map[reflect.Type]*ownedType
 	shapes map[shape]int
 }
 
-// NewSizes makes the memory of one simulation.
+// NewSizeEstimator returns an empty SizeEstimator for one simulation.
 func NewSizes() *Sizes {
 	return &Sizes{owned: map[reflect.Type]*ownedType{}, shapes: map[shape]int{}}
 }
 
-// shape is what objects with the same fields have in common: only one of them is looked at.
+// sizeCacheKey groups objects that are assumed to have the same fields, so that only one of them is measured.
 type shape struct {
 	kind   reflect.Type
 	length int
 	writer string
 }
 
-// Of returns how many bytes the stored object lacks because its managedFields are not kept. Objects of one kind and one
-// writer whose values are equally long are taken to have the same fields.
+// Estimate returns how many bytes managedFields would add to the stored object. Objects with the same type, writer and
+// encoded length are assumed to have the same fields.
 func (c *Sizes) Of(obj api.Object, value []byte, writer string) int {
 	if isUntyped(obj) || len(obj.GetManagedFields()) > 0 {
 		return 0
@@ -73,7 +73,7 @@ func (c *Sizes) of(obj api.Object, writer string) int {
 	return size
 }
 
-// entrySize returns the size of a ManagedFieldsEntry within ObjectMeta, with its time.
+// entrySize returns the encoded size of a ManagedFieldsEntry within ObjectMeta, including its timestamp.
 func entrySize(fields int, manager, apiVersion, subresource string) int {
 	size := len("\x32\x08FieldsV1") + len("\x22\x08\x08\x00\x00\x00\x00\x00\x10\x00")
 	for _, text := range [...]string{manager, "Update", apiVersion, subresource} {
@@ -84,23 +84,24 @@ func entrySize(fields int, manager, apiVersion, subresource string) int {
 	return 2 + varintLen(uint64(size)) + size
 }
 
-// ownedType is a Go type with its fields. Who owns it whole owns none of them.
+// ownedType describes the ownable fields of a Go struct type. An atomic type is owned as a whole, so its fields are not
+// listed in a field set.
 type ownedType struct {
 	whole  bool
 	fields []ownedField
 }
 
-// ownedField is a field of a Go type, as a field set names it.
+// ownedField describes how a struct field appears in a field set.
 type ownedField struct {
 	index    int
 	name     string
-	key      string     // of the items of a list that are owned one by one
-	required bool       // it is there even if it is empty
-	set      bool       // a list whose values are owned one by one
+	key      string     // the merge key of a list whose items are owned individually
+	required bool       // the field is serialized even when empty
+	set      bool       // the field is a list of scalars that are owned individually
 	of       *ownedType // the field's struct type, cached on first use
 }
 
-// unowned fields of metadata belong to nobody (fieldmanager/stripmeta.go).
+// unownedMetadata lists the metadata fields that never have a manager (fieldmanager/stripmeta.go).
 var unowned = map[string]bool{"name": true, "namespace": true, "uid": true, "resourceVersion": true, "generation": true,
 	"creationTimestamp": true, "selfLink": true, "managedFields": true}
 
@@ -110,7 +111,7 @@ var (
 	typeMeta   = reflect.TypeFor[metav1.TypeMeta]()
 )
 
-// atomic has the types that are owned as a whole (structType=atomic in k8s.io/api and apimachinery, v0.36).
+// atomicTypes lists the types that are owned as a whole (structType=atomic in k8s.io/api and apimachinery, v0.36).
 var atomic = map[reflect.Type]bool{
 	reflect.TypeFor[metav1.OwnerReference]():        true,
 	reflect.TypeFor[metav1.LabelSelector]():         true,
@@ -144,9 +145,9 @@ func (c *Sizes) typeOf(t reflect.Type) *ownedType {
 	return owned
 }
 
-// fieldSize returns the length of "f:name":{...}, with its comma; 0 if the field is absent.
+// fieldSize returns the length of a field's "f:name":{...} entry including the comma, or 0 if the field is absent.
 func (c *Sizes) fieldSize(f *ownedField, v reflect.Value) int {
-	if f.name == "" { // its fields are those of the struct around it
+	if f.name == "" { // an embedded struct contributes its fields to the enclosing struct
 		return c.structSize(f, v)
 	}
 	if !f.required && v.IsZero() {
@@ -171,7 +172,7 @@ func (c *Sizes) structSize(f *ownedField, v reflect.Value) (size int) {
 
 const itself = len(`".":{},`)
 
-// contentSize returns the length of what stands between the braces of a field.
+// contentSize returns the length of the text between the braces of a field's entry.
 func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -185,7 +186,7 @@ func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 	case reflect.Struct:
 		return c.structSize(f, v)
 	case reflect.Map:
-		for _, key := range v.MapKeys() { // any order: a sum
+		for _, key := range v.MapKeys() { // any order: the sizes are summed
 			size += len(`"f:":{},`) + key.Len()
 		}
 		if size > 0 {
@@ -210,7 +211,7 @@ func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 	return size
 }
 
-// keySize returns the length of the value that names an item of a list.
+// keySize returns the length of a list item's merge key value.
 func (c *Sizes) keySize(key string, item reflect.Value) int {
 	for _, f := range c.typeOf(item.Type()).fields {
 		if f.name == key {

@@ -9,7 +9,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// The size is what an entry that a real server wrote for a kubelet's Lease adds to the stored message.
+// The estimate must match the size of the entry that a real API server wrote for a kubelet's Lease.
 func TestManagedFieldsSizeIsThatOfTheEntry(t *testing.T) {
 	now := metav1.NowMicro()
 	lease := &coordinationv1.Lease{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"},

@@ -1,10 +1,10 @@
-// Package markers has what the types of the API say about themselves only in comments: how their lists, maps and
-// structures are merged, and some defaults (kube-openapi pkg/generators, v0.37). Server-side apply and OpenAPI need
-// that. tools/upstream writes markers.txt from k8s.io/api and from meta/v1 of k8s.io/apimachinery.
+// Package markers provides the comment markers of the Kubernetes API types: the merge strategies of lists, maps and
+// structs, and some defaults (kube-openapi pkg/generators, v0.37). Server-side apply and OpenAPI need them.
+// tools/upstream generates markers.txt from k8s.io/api and from meta/v1 in k8s.io/apimachinery.
 //
-// It leaves out what struct tags say: patchStrategy and patchMergeKey.
+// It leaves out patchStrategy and patchMergeKey, which are available as struct tags.
 //
-// What always holds: the table fits the types in go.mod, whatever release a cluster has.
+// The table always matches the module versions in go.mod, regardless of the simulated cluster's release.
 //
 // Start reading at Table.OfField.
 package markers
@@ -15,23 +15,23 @@ import (
 	"strings"
 )
 
-// Each line has a name and the fields of Markers, separated by tabs.
+// markersText has one line per type or field: its name followed by the fields of Markers, separated by tabs.
 //
 //go:embed markers.txt
 var written string
 
-// Markers are those of a type or a field. Empty ones are not set.
+// Markers holds the markers of a type or field. An empty value means that the marker is not set.
 type Markers struct {
 	ListType    string   // x-kubernetes-list-type: atomic, set or map
 	ListMapKeys []string // x-kubernetes-list-map-keys
-	MapType     string   // x-kubernetes-map-type, of maps and structures: atomic or granular
-	Default     string   // as JSON
+	MapType     string   // x-kubernetes-map-type of a map or struct: atomic or granular
+	Default     string   // the default value as JSON
 }
 
-// Table has the markers by names such as core/v1.PodSpec.containers.
+// Table maps names such as core/v1.PodSpec.containers to their markers.
 type Table map[string]Markers
 
-// Read reads the table. Callers keep it.
+// Read parses the embedded marker table. Callers should cache the result.
 func Read() Table {
 	table := Table{}
 	for line := range strings.Lines(written) {
@@ -43,11 +43,11 @@ func Read() Table {
 	return table
 }
 
-// OfType returns the markers of a struct.
+// OfType returns the markers of a struct type.
 func (table Table) OfType(t reflect.Type) Markers { return table[nameOf(t)] }
 
-// OfField returns the markers of a field, by its name in JSON. t is the struct that declares it, not one that embeds
-// that struct. A scalar that is no pointer and lacks omitempty has its zero as a default without any marker.
+// OfField returns the markers of the field with the given JSON name. t must be the struct that declares the field, not
+// one that embeds it. A non-pointer scalar without omitempty defaults to its zero value even without a marker.
 func (table Table) OfField(t reflect.Type, name string) Markers {
 	m := table[nameOf(t)+"."+name]
 	for f := range t.Fields() {

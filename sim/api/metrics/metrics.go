@@ -1,5 +1,5 @@
-// Package metrics has the types and paths of the resource metrics API, metrics.k8s.io/v1beta1, and the readings that
-// kubelets give to a metrics server. Nothing of it is stored: API servers pass its requests on as paths.
+// Package metrics defines the types and paths of the resource metrics API, metrics.k8s.io/v1beta1, and the readings
+// that kubelets serve to a metrics server. None of this is stored: API servers forward the requests by path.
 package metrics
 
 import (
@@ -20,7 +20,7 @@ import (
 	"ksim/sim/api"
 )
 
-// The names of the API.
+// Names and path prefix of the resource metrics API.
 const (
 	Group        = "metrics.k8s.io"
 	GroupVersion = Group + "/v1beta1"
@@ -28,19 +28,19 @@ const (
 	root         = "/apis/" + GroupVersion + "/"
 )
 
-// Metrics is a PodMetrics or a NodeMetrics (k8s.io/metrics pkg/apis/metrics/v1beta1): the average use of the processor
-// during Window, and the memory in use at Timestamp.
+// Metrics is a PodMetrics or NodeMetrics object (k8s.io/metrics pkg/apis/metrics/v1beta1). It holds the average CPU
+// usage over Window and the memory usage at Timestamp.
 type Metrics struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
 
 	Timestamp  metav1.Time         `json:"timestamp"`
 	Window     metav1.Duration     `json:"window"`
-	Containers []Container         `json:"containers,omitempty"` // of a pod
-	Usage      corev1.ResourceList `json:"usage,omitempty"`      // of a node
+	Containers []Container         `json:"containers,omitempty"` // set for PodMetrics
+	Usage      corev1.ResourceList `json:"usage,omitempty"`      // set for NodeMetrics
 }
 
-// Container is what one container of a pod uses.
+// Container holds the resource usage of one container.
 type Container struct {
 	Name  string              `json:"name"`
 	Usage corev1.ResourceList `json:"usage"`
@@ -54,21 +54,21 @@ type List struct {
 	Items []Metrics `json:"items"`
 }
 
-// Query is a request of the API.
+// Query is a request to the resource metrics API.
 type Query struct {
-	Resource        string // pods, nodes
-	Namespace, Name string // "": all
-	Labels, Fields  string // selectors
+	Resource        string // either "pods" or "nodes"
+	Namespace, Name string // an empty value selects all namespaces or names
+	Labels, Fields  string // label and field selectors
 }
 
-// Parse reads the path of a request; ok is false for a path of another API.
+// Parse parses a request path. ok is false if the path does not belong to the metrics API.
 func Parse(path string) (q Query, ok bool) {
 	rest, ok := strings.CutPrefix(path, root)
 	if !ok {
 		return q, false
 	}
 	rest, text, _ := strings.Cut(rest, "?")
-	values, _ := url.ParseQuery(text) // servers ignore what they cannot read
+	values, _ := url.ParseQuery(text) // like a real server, ignore malformed query parameters
 	q.Labels, q.Fields = values.Get("labelSelector"), values.Get("fieldSelector")
 	if below, namespaced := strings.CutPrefix(rest, "namespaces/"); namespaced {
 		q.Namespace, rest, _ = strings.Cut(below, "/")
@@ -77,7 +77,7 @@ func Parse(path string) (q Query, ok bool) {
 	return q, true
 }
 
-// Verb is what RBAC calls the request.
+// Verb returns the RBAC verb of the request.
 func (q Query) Verb() api.Verb {
 	if q.Name == "" {
 		return api.List
@@ -85,7 +85,7 @@ func (q Query) Verb() api.Verb {
 	return api.Get
 }
 
-// GroupResource names the resource as errors do.
+// GroupResource returns the group and resource name used in API errors.
 func (q Query) GroupResource() schema.GroupResource {
 	return schema.GroupResource{Group: Group, Resource: q.Resource}
 }
@@ -102,7 +102,7 @@ func (q Query) path() string {
 	return path + "?" + url.Values{"labelSelector": {q.Labels}, "fieldSelector": {q.Fields}}.Encode()
 }
 
-// Get sends the request with do, and returns the metrics in the answer.
+// Get sends the query through do and returns the metrics in the response.
 func (q Query) Get(do func(*api.Request) (*api.Response, error)) ([]Metrics, error) {
 	resp, err := do(&api.Request{Verb: api.Get, Path: q.path()})
 	switch {
@@ -121,7 +121,8 @@ func (q Query) Get(do func(*api.Request) (*api.Response, error)) ([]Metrics, err
 	return list.Items, err
 }
 
-// Table is Get for a client that wants a table. Each row has its whole object (metrics-server pkg/api/table.go, v0.7).
+// Table is like Get, but returns a table in which each row includes its full object (metrics-server pkg/api/table.go,
+// v0.7).
 func (q Query) Table(do func(*api.Request) (*api.Response, error)) (*metav1.Table, error) {
 	all, err := q.Get(do)
 	if err != nil {
@@ -138,7 +139,7 @@ func (q Query) Table(do func(*api.Request) (*api.Response, error)) (*metav1.Tabl
 			memory.Add(*c.Usage.Memory())
 		}
 		m.APIVersion, m.Kind = GroupVersion, map[string]string{"pods": "PodMetrics", "nodes": "NodeMetrics"}[q.Resource]
-		text, _ := json.Marshal(m) // cannot fail: it was JSON
+		text, _ := json.Marshal(m) // cannot fail: the metrics were parsed from JSON
 		obj := &unstructured.Unstructured{}
 		if err := obj.UnmarshalJSON(text); err != nil {
 			return nil, err
@@ -149,26 +150,26 @@ func (q Query) Table(do func(*api.Request) (*api.Response, error)) (*metav1.Tabl
 	return t, nil
 }
 
-// KubeletPath is where a kubelet serves its Readings.
+// KubeletPath is the URL path at which a kubelet serves its Readings.
 const KubeletPath = "/metrics/resource"
 
-// Reading is the state of the counters of a container or a machine.
+// Reading is a sample of the resource counters of a container or machine.
 type Reading struct {
 	Namespace, Pod, Container string
 	Started                   sim.Time
-	CPU                       time.Duration // processor time since it started
-	Memory                    int64         // its working set, in bytes
+	CPU                       time.Duration // cumulative CPU time since Started
+	Memory                    int64         // working set in bytes
 }
 
-// Readings are the answer of a kubelet.
+// Readings is a kubelet's response to a resource metrics scrape.
 type Readings struct {
 	At         sim.Time
-	Date       time.Time // At, by the clock of the node
+	Date       time.Time // the sample time according to the node's clock
 	Node       Reading
 	Containers []Reading
 }
 
-// HTTPStatus writes the readings in the text format of Prometheus.
+// HTTPStatus returns status 200 and the readings in the Prometheus text format.
 func (r *Readings) HTTPStatus() (status int, body string) {
 	var b strings.Builder
 	write := func(of, labels string, one Reading) {

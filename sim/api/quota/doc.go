@@ -1,9 +1,9 @@
-// Package quota computes what objects use of ResourceQuotas. API servers ask it before they store an object, and the
-// quota controller when it counts again.
+// Package quota computes the ResourceQuota usage of objects. API servers use it during admission, and the quota
+// controller when it recalculates usage.
 //
-// It does not decide: who asks compares usage with limits.
+// It does not enforce quotas: callers compare usage with limits themselves.
 //
-// What always holds: quantities that it is given are not changed.
+// Its functions never modify the quantities passed to them.
 //
 // Start reading at Usage.
 package quota

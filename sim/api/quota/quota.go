@@ -12,8 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the evaluators of quotas (pkg/quota/v1/evaluator/core, apiserver pkg/quota/v1/generic, v1.36). Leaves out: the
-// scope VolumeAttributesClass, resource claims, hugepages of pods.
+// Models the ResourceQuota evaluators (pkg/quota/v1/evaluator/core, apiserver pkg/quota/v1/generic, v1.36). Leaves out:
+// the VolumeAttributesClass scope, resource claims and the hugepages of pods.
 
 const (
 	countPrefix   = "count/"
@@ -21,7 +21,7 @@ const (
 	classInfix    = ".storageclass.storage.k8s.io/"
 )
 
-// aliases are the names that the number of some objects had before count/ was.
+// legacyCountNames maps resources to the object count quota names that predate the count/ prefix.
 var aliases = map[schema.GroupResource]corev1.ResourceName{
 	api.ConfigMaps.GroupResource(): corev1.ResourceConfigMaps, api.Secrets.GroupResource(): corev1.ResourceSecrets,
 	api.ResourceQuotas.GroupResource():         corev1.ResourceQuotas,
@@ -35,7 +35,8 @@ var podNames = []corev1.ResourceName{corev1.ResourcePods, corev1.ResourceCPU, co
 	corev1.ResourceRequestsEphemeralStorage, corev1.ResourceLimitsCPU, corev1.ResourceLimitsMemory,
 	corev1.ResourceLimitsEphemeralStorage}
 
-// Tracks reports whether objects of a resource count for a name in a quota's hard limits (MatchingResources).
+// Tracks reports whether objects of resource r count toward the named hard limit of a quota (upstream's
+// MatchingResources).
 func Tracks(r *api.Resource, name corev1.ResourceName) bool {
 	kind, text := r.GroupResource(), string(name)
 	if text == countPrefix+kind.String() || aliases[kind] == name {
@@ -122,8 +123,8 @@ func crossesNamespaces(a *corev1.Affinity) bool {
 	})
 }
 
-// Usage returns what an object uses, under all names that a quota may have for it. now is for pods that should be gone:
-// only count/pods has them.
+// Usage returns an object's quota usage under every applicable resource name. now is used to detect pods past their
+// deletion grace period, which count only toward count/pods.
 func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 	one := *resource.NewQuantity(1, resource.DecimalSI)
 	kind := r.GroupResource()
@@ -164,7 +165,8 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 	return use
 }
 
-// Charged reports whether a pod counts: it has not ended, and its time to end is not over (QuotaV1Pod).
+// IsCharged reports whether a pod counts toward quota: it is not terminal and not past its deletion grace period
+// (upstream's QuotaV1Pod).
 func Charged(pod *corev1.Pod, now time.Time) bool {
 	if pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded {
 		return false
@@ -174,9 +176,9 @@ func Charged(pod *corev1.Pod, now time.Time) bool {
 		!now.After(pod.DeletionTimestamp.Add(time.Duration(*grace)*time.Second))
 }
 
-// rename adds requests and limits to use under the names of quotas.
+// addComputeUsage adds requests and limits to use under their quota names, such as requests.cpu.
 func rename(use, requests, limits corev1.ResourceList) {
-	for key, value := range requests { // any order: a copy
+	for key, value := range requests { // any order: entries are copied into another map
 		switch {
 		case key == corev1.ResourceCPU || key == corev1.ResourceMemory || key == corev1.ResourceEphemeralStorage:
 			use[key], use[requestPrefix+key] = value, value
@@ -184,15 +186,15 @@ func rename(use, requests, limits corev1.ResourceList) {
 			use[requestPrefix+key] = value
 		}
 	}
-	for key, value := range limits { // any order: a copy
+	for key, value := range limits { // any order: entries are copied into another map
 		if key == corev1.ResourceCPU || key == corev1.ResourceMemory || key == corev1.ResourceEphemeralStorage {
 			use["limits."+key] = value
 		}
 	}
 }
 
-// Unsaid returns what a quota wants every container to name and some do not, as "limits.cpu for: web", sorted. Only the
-// names of cpu and memory have to be there (podEvaluator.Constraints).
+// MissingResources returns, sorted, the resources that a quota requires on every container but some containers omit, as
+// in "limits.cpu for: web". Only CPU and memory are required (upstream's podEvaluator.Constraints).
 func Unsaid(pod *corev1.Pod, names []corev1.ResourceName) []string {
 	if r := pod.Spec.Resources; r != nil && len(r.Requests)+len(r.Limits) > 0 {
 		return nil

@@ -8,15 +8,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Requests and Limits are the two halves of what a container says of its resources, for Total.
+// Requests returns the resource requests of r. It is meant to be passed to Total.
 func Requests(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Requests }
 
-// Limits is the other half.
+// Limits returns the resource limits of r. It is meant to be passed to Total.
 func Limits(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Limits }
 
-// Total returns what a pod needs of each resource: the sum of its containers and sidecars, or more if an init
-// container needs more, or what the pod itself says (component-helpers resource/helpers.go PodRequests, PodLimits,
-// v0.36). Leaves out: overhead, which RuntimeClasses do not add here.
+// Total returns a pod's effective requests or limits: the sum over its containers and sidecars, raised to the peak
+// needed by any init container, unless pod-level resources override it (component-helpers resource/helpers.go
+// PodRequests, PodLimits, v0.36). It omits pod overhead, which RuntimeClasses do not add in ksim.
 func Total(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
 	sum := corev1.ResourceList{}
 	sidecars := corev1.ResourceList{}
@@ -43,9 +43,9 @@ func Total(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.Re
 	return sum
 }
 
-// Add adds quantities to a list.
+// Add adds each quantity in more to the same resource in to.
 func Add(to, more corev1.ResourceList) {
-	for name, value := range more { // any order: each name for itself
+	for name, value := range more { // any order: each resource is updated independently
 		q := to[name].DeepCopy()
 		q.Add(value)
 		to[name] = q
@@ -53,17 +53,17 @@ func Add(to, more corev1.ResourceList) {
 }
 
 func raise(to, least corev1.ResourceList) {
-	for name, value := range least { // any order: each name for itself
+	for name, value := range least { // any order: each resource is updated independently
 		if q, has := to[name]; !has || value.Cmp(q) > 0 {
 			to[name] = value
 		}
 	}
 }
 
-// Names returns the names of a list, sorted.
+// Names returns the sorted resource names of list.
 func Names(list corev1.ResourceList) []corev1.ResourceName { return slices.Sorted(maps.Keys(list)) }
 
-// Format writes the quantities of some names as refusals do: limits.cpu=1,pods=2.
+// Format formats the named quantities as quota errors do, such as limits.cpu=1,pods=2.
 func Format(list corev1.ResourceList, names []corev1.ResourceName) string {
 	parts := make([]string, len(names))
 	for i, name := range names {

@@ -15,8 +15,8 @@ import (
 	"ksim/sim/api"
 )
 
-// options takes the options of the verb from the query. Those of a deletion may come in the body, so the caller reads
-// them.
+// parseOptions fills in the request options from the URL query. Delete options can also be in the body, so the caller
+// parses those.
 func (r *Route) options(q *api.Request, release *api.Release) (err error) {
 	if text := r.Query.Get("timeout"); text != "" {
 		if q.Within, err = time.ParseDuration(text); err != nil {
@@ -36,7 +36,7 @@ func (r *Route) options(q *api.Request, release *api.Release) (err error) {
 		q.FieldValidation = o.FieldValidation
 		q.Force = r.Is("force")
 		switch {
-		case release.Minor < 25, o.FieldValidation == metav1.FieldValidationIgnore: // gate ServerSideFieldValidation
+		case release.Minor < 25, o.FieldValidation == metav1.FieldValidationIgnore: // feature gate ServerSideFieldValidation
 			q.FieldValidation = ""
 		case o.FieldValidation == "":
 			q.FieldValidation = metav1.FieldValidationWarn
@@ -58,7 +58,7 @@ func (r *Route) listOptions(q *api.Request, release *api.Release) error {
 		return apierrors.NewBadRequest(err.Error())
 	}
 	o.Watch = r.Verb == api.Watch
-	watchList := release.Minor == 32 || release.Minor >= 34 // gate WatchList (apiserver pkg/features)
+	watchList := release.Minor == 32 || release.Minor >= 34 // feature gate WatchList (apiserver pkg/features)
 	if err := InvalidOptions("ListOptions", listvalidation.ValidateListOptions(&o, watchList)); err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (r *Route) listOptions(q *api.Request, release *api.Release) error {
 	return nil
 }
 
-// InvalidOptions is the error for options of a kind, such as ListOptions; nil if nothing is wrong.
+// InvalidOptions returns an Invalid error for an options kind such as ListOptions, or nil if errs is empty.
 func InvalidOptions(kind string, wrong field.ErrorList) error {
 	if len(wrong) == 0 {
 		return nil

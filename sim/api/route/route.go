@@ -1,7 +1,7 @@
-// Package route reads the URL of a request to the Kubernetes API.
+// Package route parses the URLs of Kubernetes API requests.
 //
-// It models RequestInfoFactory (apiserver pkg/endpoints/request/requestinfo.go, v0.36) and the options that the
-// handlers in pkg/endpoints/handlers take from the query. It leaves out bodies and headers.
+// It models RequestInfoFactory (apiserver pkg/endpoints/request/requestinfo.go, v0.36) and the query options read by
+// the handlers in pkg/endpoints/handlers. It leaves out request bodies and headers.
 //
 // Start reading at Parse.
 package route
@@ -19,21 +19,21 @@ import (
 	"ksim/sim/api"
 )
 
-// Route is what a method and a URL say.
+// Route is the parsed method and URL of an API request.
 type Route struct {
 	Method string
-	URL    string // as it came
-	Path   string // without the query
+	URL    string // the request URL as received
+	Path   string // the URL path without the query string
 	Query  url.Values
 
-	// The rest is set only for the path of a resource.
+	// The remaining fields are set only for resource paths.
 	schema.GroupVersionResource
-	Verb                         api.Verb // "": no verb has this method
+	Verb                         api.Verb // "" if the HTTP method maps to no verb for this path
 	Namespace, Name, Subresource string
-	Below                        string // the path after the subresource, as of a proxy
+	Below                        string // the rest of the path after the subresource, as in a proxy request
 }
 
-// Parse reads a path with its query. Errors: 400 for a malformed URL.
+// Parse parses an HTTP method and a URL path with its query. It returns a 400 error for a malformed URL.
 func Parse(method, text string) (*Route, error) {
 	u, err := url.ParseRequestURI(text)
 	if err != nil {
@@ -94,13 +94,13 @@ func (r *Route) verb(watch bool) api.Verb {
 	return ""
 }
 
-// Is reports whether a switch in the query is on (apimachinery pkg/runtime/conversion.go).
+// BoolParam reports whether a boolean query parameter is true (apimachinery pkg/runtime/conversion.go).
 func (r *Route) Is(name string) bool {
 	return r.Query.Has(name) && r.Query.Get(name) != "0" && !strings.EqualFold(r.Query.Get(name), "false")
 }
 
-// Mapping returns the resource that the path names, in the version that it names; nil: neither the release nor a custom
-// resource has that path.
+// Mapping returns the resource and API version named by the path, or nil if neither the release nor a custom resource
+// serves it.
 func (r *Route) Mapping(release *api.Release, custom []*api.Resource) *api.Mapping {
 	if r.Resource == "" {
 		return nil
@@ -118,8 +118,8 @@ func (r *Route) Mapping(release *api.Release, custom []*api.Resource) *api.Mappi
 	return nil
 }
 
-// Request returns the request for a resource, with the options of the query and without a body. Errors: 404 for a path
-// that the resource does not have, 405 for a method that the path does not have, 400 and 422 for options.
+// Request builds an API request for res with the query options and no body. It returns a 404 error for a path that the
+// resource does not serve, 405 for an unsupported method, and 400 or 422 for invalid options.
 func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, error) {
 	if !res.HasSub(r.Subresource) || r.Below != "" && r.Subresource != "proxy" ||
 		!res.Namespaced && r.Namespace != "" || res.Namespaced && r.Namespace == "" && r.Name != "" {
@@ -128,7 +128,7 @@ func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, 
 	q := &api.Request{Verb: r.Verb, Resource: res, Namespace: r.Namespace, Name: r.Name, Subresource: r.Subresource}
 	if r.Subresource == "proxy" {
 		_, rest, _ := strings.Cut(r.URL, "/"+r.Resource+"/")
-		_, rest, _ = strings.Cut(rest, "/proxy") // after the name, which may begin with "proxy", too
+		_, rest, _ = strings.Cut(rest, "/proxy") // "/proxy" is searched for after the resource, since the name may also start with "proxy"
 		q.Path = "/" + strings.TrimPrefix(rest, "/")
 	}
 	if !r.allowed(res) {
@@ -140,7 +140,7 @@ func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, 
 	return q, r.options(q, release)
 }
 
-// allowed reports whether the path has the verb.
+// isVerbAllowed reports whether the route's path supports its verb.
 func (r *Route) allowed(res *api.Resource) bool {
 	switch r.Subresource {
 	case "":
@@ -166,12 +166,12 @@ func (r *Route) allowed(res *api.Resource) bool {
 	return r.Verb != "" && (r.Verb != api.DeleteCollection || res != api.Namespaces)
 }
 
-// NotFound is the error for a path that the server does not have.
+// NotFound returns the 404 error for a path that the server does not serve.
 func NotFound() error {
 	return apierrors.NewGenericServerResponse(404, "", schema.GroupResource{}, "", "", 0, false)
 }
 
-// NotAllowed is the error for a method that a path does not have.
+// NotAllowed returns the 405 error for a method that a path does not support.
 func NotAllowed() error {
 	return apierrors.NewGenericServerResponse(405, "", schema.GroupResource{}, "", "", 0, false)
 }

@@ -10,13 +10,13 @@ import (
 	"ksim/sim/api"
 )
 
-// eventFields are the fields that select events of events.k8s.io (pkg/apis/events/v1/conversion.go, v1.36).
+// eventFields lists the field selector keys supported by events.k8s.io (pkg/apis/events/v1/conversion.go, v1.36).
 var eventFields = [...]string{"regarding.kind", "regarding.namespace", "regarding.name", "regarding.uid",
 	"regarding.apiVersion", "regarding.resourceVersion", "regarding.fieldPath", "reason", "reportingController", "type",
 	"metadata.namespace", "metadata.name"}
 
-// UseVersion tells a request which version its URL names. Errors: 400 for a field that this version cannot select by,
-// and 501 for what ksim does not model in it.
+// UseVersion sets the request's API version to that of the mapping. It returns a 400 error for a field selector that
+// this version does not support, and 501 for operations that ksim does not model in this version.
 func UseVersion(q *api.Request, m *api.Mapping) (err error) {
 	q.View = m.View()
 	switch {

@@ -119,8 +119,8 @@ func autoscalerCells(obj api.Object, now time.Time, minor int) []string {
 		count(h.Spec.MaxReplicas), count(h.Status.CurrentReplicas), age(h, now)}
 }
 
-// Metric writes the value and the target of one of an autoscaler's metrics. Where the value is a percentage, amount is
-// the average that it stands for.
+// FormatMetric formats the current value and the target of an HPA's i-th metric. If the value is a percentage, amount
+// is the corresponding average quantity.
 func Metric(h *autoscalingv2.HorizontalPodAutoscaler, i int) (now, amount, target string) {
 	var wanted autoscalingv2.MetricTarget
 	switch m := &h.Spec.Metrics[i]; {
@@ -213,8 +213,9 @@ func addressCells(obj api.Object, now time.Time) []string {
 	return []string{obj.GetName(), parent, age(obj, now)}
 }
 
-// customTable is the table of a custom resource (apiextensions-apiserver pkg/registry/customresource/tableconvertor,
-// v0.36): NAME, what its definition asks for, and AGE where it asks for nothing.
+// customTable returns the table of a custom resource (apiextensions-apiserver
+// pkg/registry/customresource/tableconvertor, v0.36). It has NAME followed by the CRD's printer columns, or by AGE if
+// there are none.
 func customTable(asked []crd.Column, objects []api.Object, now time.Time) *metav1.Table {
 	if len(asked) == 0 {
 		asked = []crd.Column{{Name: "Age", Type: "date", JSONPath: ".metadata.creationTimestamp",
@@ -240,7 +241,7 @@ func customTable(asked []crd.Column, objects []api.Object, now time.Time) *metav
 	return t
 }
 
-// customCell returns a value as a cell of a type; nil: it is not of that type.
+// customCell converts value to a cell of the given column type, or returns nil if the types do not match.
 func customCell(kind string, value any, now time.Time) any {
 	text, isText := value.(string)
 	_, isBoolean := value.(bool)
@@ -254,7 +255,7 @@ func customCell(kind string, value any, now time.Time) any {
 		}
 		return since(metav1.NewTime(at), now)
 	case kind == "string" && !isText:
-		encoded, _ := json.Marshal(value) // cannot fail: it was JSON
+		encoded, _ := json.Marshal(value) // cannot fail: the value was parsed from JSON
 		return string(encoded)
 	case kind == "string", kind == "boolean" && isBoolean, kind == "integer" && isInteger,
 		kind == "number" && (isInteger || reflect.ValueOf(value).CanFloat()):
@@ -263,7 +264,8 @@ func customCell(kind string, value any, now time.Time) any {
 	return nil
 }
 
-// quotaCells says how much of each resource is used: first of requests and counts, then of limits.
+// quotaCells returns the row of a ResourceQuota, with used and hard amounts in one cell for requests and counts and
+// another for limits.
 func quotaCells(obj api.Object, now time.Time) []string {
 	status := &obj.(*corev1.ResourceQuota).Status
 	var requests, limits []string

@@ -1,7 +1,8 @@
-// Package table makes the tables that API servers answer `kubectl get` with: the columns of each type, and its cells.
+// Package table builds the tables that API servers return for `kubectl get`: the columns and cells of each kind.
 //
-// It models pkg/printers/internalversion of every release that ksim knows. It leaves out the rarest types, which have a
-// name and an age, and the descriptions of built-in columns other than these two. kubectl lays a table out on a screen.
+// It models pkg/printers/internalversion for every release that ksim supports. Rarely used kinds get only the Name and
+// Age columns, and those two are the only built-in columns with descriptions. Laying a table out on the screen is left
+// to kubectl.
 //
 // Start reading at Make.
 package table

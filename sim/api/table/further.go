@@ -23,11 +23,12 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the tables of further types (pkg/printers/internalversion/printers.go, v1.11 to v1.37) and the one of types
-// that have none of their own (apiserver pkg/registry/rest/table.go, v0.36). Leaves out: the columns of the rarest
-// types, which have NAME and AGE.
+// Models the kubectl get tables of less common kinds (pkg/printers/internalversion/printers.go, v1.11 to v1.37) and the
+// default table for kinds without their own (apiserver pkg/registry/rest/table.go, v0.36). Leaves out: the columns of
+// rarely used kinds, which get only NAME and AGE.
 
-// without leaves columns out that a release does not have yet.
+// without returns the table with the named columns removed if absent is true. It is used for columns that a release
+// lacks.
 func (t table) without(absent bool, names ...string) table {
 	if !absent {
 		return t
@@ -50,7 +51,7 @@ func (t table) without(absent bool, names ...string) table {
 	return less
 }
 
-// furtherTable returns the table of a type that tableOf does not have.
+// secondaryTable returns the table of a resource that tableOf does not handle itself.
 func furtherTable(res *api.Resource, minor int) table {
 	const bindings = "Name Role Age|Users Groups ServiceAccounts"
 	switch res {
@@ -235,7 +236,7 @@ func replicationControllerCells(obj api.Object, now time.Time) []string {
 		count(rc.Status.ReadyReplicas), age(rc, now), names, images, labels.FormatLabels(rc.Spec.Selector)}
 }
 
-// first writes the first three of a list, and how many more there are.
+// joinFirstThree joins the first three items of list and appends the number of remaining items.
 func first(list []string) string {
 	const shown = 3
 	if len(list) <= shown {

@@ -13,9 +13,10 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the tables that were different before v1.14 (pkg/printers/internalversion/printers.go, v1.11 to v1.14).
+// Models the kubectl get tables that differed before v1.14 (pkg/printers/internalversion/printers.go, v1.11 to v1.14).
 
-// oldTable returns the table that a release up to v1.13 has of its own; false: it has today's.
+// oldTable returns the table of a resource in releases up to v1.13. It reports false if the release uses the current
+// table.
 func oldTable(res *api.Resource, minor int) (table, bool) {
 	switch {
 	case res == api.Deployments && minor < 13:
@@ -55,7 +56,8 @@ func oldJobCells(obj api.Object, now time.Time) []string {
 		metav1.FormatLabelSelector(j.Spec.Selector)}
 }
 
-// oldEventCells puts today's cells behind the first, LAST SEEN, in another order; -1 is the kind of the object.
+// oldEventCells returns a function that rearranges the current Event cells that follow LAST SEEN into the given order.
+// The index -1 selects the involved object's kind.
 func oldEventCells(order ...int) func(api.Object, time.Time) []string {
 	return func(obj api.Object, now time.Time) []string {
 		today := eventCells(obj, now)

@@ -12,7 +12,7 @@ import (
 	"ksim/sim/api"
 )
 
-// podState is what the row of a pod says of its containers (printPod, v1.36).
+// podState summarizes a pod's containers for its table row (upstream's printPod, v1.36).
 type podState struct {
 	pod               *corev1.Pod
 	reason            string
@@ -41,7 +41,7 @@ func podCells(pod *corev1.Pod, now time.Time, minor int) []string {
 		orNoneCell(pod.Status.PodIP), orNoneCell(pod.Spec.NodeName), orNoneCell(pod.Status.NominatedNodeName), gates}
 }
 
-// PodStatus returns what kubectl shows as the status of a pod, in the words of the latest release.
+// PodStatus returns the STATUS column that kubectl shows for a pod in the newest release.
 func PodStatus(pod *corev1.Pod) string { return stateOf(pod, api.NewestMinor).reason }
 
 func hasCondition(pod *corev1.Pod, kind corev1.PodConditionType) bool {
@@ -94,7 +94,7 @@ func (s *podState) restarted(c *corev1.ContainerStatus) {
 	}
 }
 
-// initContainers reports whether all of them are through.
+// scanInitContainers adds the init container statuses to s and reports whether initialization is complete.
 func (s *podState) initContainers(sidecars map[string]bool) bool {
 	for i := range s.pod.Status.InitContainerStatuses {
 		c := &s.pod.Status.InitContainerStatuses[i]
@@ -151,7 +151,7 @@ func (s *podState) mainContainers() {
 	if s.reason != "Completed" {
 		return
 	}
-	switch { // some still run, or failed
+	switch { // the pod is not Completed if other containers are still running or have failed
 	case running && hasCondition(s.pod, corev1.PodReady):
 		s.reason = "Running"
 	case failure != "":

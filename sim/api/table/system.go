@@ -19,7 +19,7 @@ import (
 	"ksim/sim/api"
 )
 
-// systemTable has the columns of what only administrators look at: storage drivers, policies, flow control, devices.
+// systemTable returns the tables of administrative resources: storage drivers, policies, flow control and devices.
 func systemTable(res *api.Resource, minor int) table {
 	switch res {
 	case api.PodTemplates:
@@ -134,7 +134,7 @@ func attachmentCells(obj api.Object, now time.Time) []string {
 	return []string{a.Name, a.Spec.Attacher, volume, a.Spec.NodeName, strconv.FormatBool(a.Status.Attached), age(obj, now)}
 }
 
-// flag is a boolean that may be unset.
+// formatOptionalBool formats a boolean, using the value of unset if it is nil.
 func flag(value *bool, unset bool) string {
 	if value == nil {
 		return strconv.FormatBool(unset)

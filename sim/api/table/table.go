@@ -22,10 +22,10 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the tables that API servers print for kubectl get (pkg/printers/internalversion/printers.go, v1.36): columns
-// and cells of pods, nodes, workloads, services, leases, events.
+// Models the tables that API servers return for kubectl get (pkg/printers/internalversion/printers.go, v1.36): the
+// columns and cells of pods, nodes, workloads, Services, Leases and Events.
 
-// table makes the rows of a resource.
+// table defines the columns of a resource and how to compute an object's cells.
 type table struct {
 	columns []column
 	cells   func(obj api.Object, now time.Time) []string
@@ -33,11 +33,12 @@ type table struct {
 
 type column struct {
 	metav1.TableColumnDefinition
-	typed bool // a cell that is a number or a boolean is sent as one
+	typed bool // numeric and boolean cells are sent with their JSON type rather than as strings
 }
 
-// columns makes a table. Names have underscores for spaces, and those between bars are wide. A name may end with its
-// type (:int, :bool, :date), or with # for a column of strings whose cells are numbers or booleans, as upstream has.
+// newTable builds a table from a space-separated list of column names. Underscores stand for spaces, and columns
+// between "|" separators appear only in wide output. A name may end in a type (:int, :bool, :date), or in "#" for a
+// string column whose cells are numbers or booleans, as some upstream columns are.
 func columns(names string, cells func(api.Object, time.Time) []string) table {
 	t := table{cells: cells}
 	for i, part := range strings.Split(names, "|") {
@@ -55,7 +56,7 @@ func columns(names string, cells func(api.Object, time.Time) []string) table {
 	return t
 }
 
-// defined returns a column of strings.
+// stringColumn returns the definition of a string column with the given name.
 func defined(name string) metav1.TableColumnDefinition {
 	c := metav1.TableColumnDefinition{Name: name, Type: "string"}
 	switch name {
@@ -67,7 +68,7 @@ func defined(name string) metav1.TableColumnDefinition {
 	return c
 }
 
-// value returns a cell as it is sent.
+// value converts a cell to the value that is sent to the client.
 func (c *column) value(cell string) any {
 	if !c.typed {
 		return cell
@@ -81,8 +82,8 @@ func (c *column) value(cell string) any {
 	return cell
 }
 
-// Make returns the table that an API server of a minor release makes of objects of one resource, or of its subresource
-// scale. Each row has its whole object.
+// Make returns the table that an API server of the given minor release builds for objects of one resource or of its
+// scale subresource. Each row includes its full object.
 func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *metav1.Table {
 	var t table
 	switch {
@@ -101,7 +102,7 @@ func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *me
 		row := metav1.TableRow{Object: runtime.RawExtension{Object: obj}}
 		for i, cell := range t.cells(obj, now) {
 			if created := obj.GetCreationTimestamp(); t.columns[i].Name == "Age" && minor < 12 && !created.IsZero() {
-				cell = duration.ShortHumanDuration(now.Sub(created.Time)) // one unit alone (translateTimestamp)
+				cell = duration.ShortHumanDuration(now.Sub(created.Time)) // before v1.12, ages show a single unit (translateTimestamp)
 			}
 			row.Cells = append(row.Cells, t.columns[i].value(cell))
 		}
@@ -226,7 +227,7 @@ func unknownCell(text string) string {
 	return text
 }
 
-// templateCells are CONTAINERS and IMAGES of a pod template.
+// templateCells returns the CONTAINERS and IMAGES cells of a pod template.
 func templateCells(spec *corev1.PodSpec) (names, images string) {
 	var n, i []string
 	for _, c := range spec.Containers {
@@ -318,7 +319,7 @@ func serviceCells(obj api.Object, now time.Time) []string {
 	}
 }
 
-// externalCell is where a Service is reached from outside.
+// externalIPCell returns the EXTERNAL-IP cell of a Service.
 func externalCell(s *corev1.Service) string {
 	list := slices.Clone(s.Spec.ExternalIPs)
 	switch s.Spec.Type {

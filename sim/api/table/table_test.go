@@ -15,7 +15,7 @@ import (
 	"ksim/sim/api"
 )
 
-// Columns by release, as printers.go of v1.11 to v1.14 has them; those in brackets are wide.
+// The expected columns come from printers.go in v1.11 to v1.14. Brackets mark wide columns.
 func TestColumnsAreThoseOfTheRelease(t *testing.T) {
 	for _, tt := range []struct {
 		res          *api.Resource
@@ -80,7 +80,7 @@ func TestOldCellsStandBelowTheirColumns(t *testing.T) {
 	}
 }
 
-// Since v1.31 a pod that has ended no longer counts as terminating.
+// Since v1.31, a deleted pod in a terminal phase is no longer shown as Terminating.
 func TestPodsBeingDeletedAreTerminatingToTheirEndBeforeV131(t *testing.T) {
 	gone := metav1.NewTime(time.Unix(1e6, 0))
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "x", DeletionTimestamp: &gone}}

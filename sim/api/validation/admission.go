@@ -11,10 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// Models the checks of webhook configurations (pkg/apis/admissionregistration/validation/validation.go, v1.36). Leaves
-// out: URLs and paths of webhooks, resources that overlap, match conditions.
+// Models the validation of webhook configurations (pkg/apis/admissionregistration/validation/validation.go, v1.36).
+// Leaves out: webhook URLs and paths, overlapping resources and match conditions.
 
-// webhook is what the two kinds of webhooks have in common.
+// webhook holds the fields common to mutating and validating webhooks.
 type webhook struct {
 	name      string
 	client    *admissionv1.WebhookClientConfig
@@ -24,7 +24,7 @@ type webhook struct {
 	effects   *admissionv1.SideEffectClass
 	timeout   *int32
 	versions  []string
-	selectors [2]*metav1.LabelSelector // of namespaces, of objects
+	selectors [2]*metav1.LabelSelector // the namespace selector and the object selector
 }
 
 func (f *found) webhooks(obj runtime.Object) {
@@ -61,7 +61,7 @@ func (f *found) webhook(w webhook, at *field.Path) {
 	if w.effects == nil {
 		f.required(at.Child("sideEffects"), fmt.Sprintf("must specify one of %s, %s", none[0], none[1]))
 	}
-	if !slices.Contains(w.versions, "v1beta1") || len(w.versions) > 1 { // else the old API, which allows side effects
+	if !slices.Contains(w.versions, "v1beta1") || len(w.versions) > 1 { // v1beta1-only webhooks are treated as using the old API, which allows side effects
 		optional(f, at.Child("sideEffects"), w.effects, none...)
 	}
 	if w.timeout != nil && (*w.timeout > 30 || *w.timeout < 1) {
@@ -74,7 +74,7 @@ func (f *found) webhook(w webhook, at *field.Path) {
 	}
 }
 
-// webhookRule: validateRuleWithOperations and validateRule.
+// validateWebhookRule follows upstream's validateRuleWithOperations and validateRule.
 func (f *found) webhookRule(r *admissionv1.RuleWithOperations, at *field.Path) {
 	operations := make([]string, len(r.Operations))
 	for i, o := range r.Operations {
@@ -103,7 +103,7 @@ func (f *found) webhookRule(r *admissionv1.RuleWithOperations, at *field.Path) {
 	optional(f, at.Child("scope"), r.Scope, admissionv1.AllScopes, admissionv1.ClusterScope, admissionv1.NamespacedScope)
 }
 
-// starAlone checks a list that must not be empty, and in which * stands for all.
+// validateWildcardList checks that list is not empty and that "*", if present, is its only item.
 func (f *found) starAlone(at *field.Path, list []string, what string) {
 	if len(list) == 0 {
 		f.required(at, "")

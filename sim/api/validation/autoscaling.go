@@ -11,10 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// Models the checks of HorizontalPodAutoscalers (pkg/apis/autoscaling/validation/validation.go, v1.36). Leaves out: the
-// tolerance of a scaling rule, and minReplicas of 0, which needs a feature gate.
+// Models the validation of HorizontalPodAutoscalers (pkg/apis/autoscaling/validation/validation.go, v1.36). Leaves out:
+// the tolerance of a scaling rule, and a minReplicas of 0, which requires a feature gate.
 
-// autoscaler: pkg/apis/autoscaling/validation validateHorizontalPodAutoscalerSpec.
+// validateHPASpec follows validateHorizontalPodAutoscalerSpec in pkg/apis/autoscaling/validation.
 func (f *found) autoscaler(s *autoscalingv2.HorizontalPodAutoscalerSpec, at *field.Path) {
 	if s.MinReplicas != nil && *s.MinReplicas < 1 {
 		f.invalid(at.Child("minReplicas"), *s.MinReplicas, "must be greater than or equal to 1")
@@ -46,7 +46,7 @@ func (f *found) scaleTarget(ref *autoscalingv2.CrossVersionObjectReference, at *
 	}
 }
 
-// metric: validateMetricSpec.
+// validateMetric follows upstream's validateMetricSpec.
 func (f *found) metric(m *autoscalingv2.MetricSpec, at *field.Path) {
 	var present []string
 	add := func(is bool, name string, check func(*field.Path)) {
@@ -87,7 +87,7 @@ func (f *found) metric(m *autoscalingv2.MetricSpec, at *field.Path) {
 	f.metricType(m.Type, present, at)
 }
 
-// metricType checks that the source that a metric's type names is there, and no other.
+// validateMetricType checks that a metric has the source named by its type and no other.
 func (f *found) metricType(kind autoscalingv2.MetricSourceType, present []string, at *field.Path) {
 	types := []autoscalingv2.MetricSourceType{autoscalingv2.ContainerResourceMetricSourceType,
 		autoscalingv2.ExternalMetricSourceType, autoscalingv2.ObjectMetricSourceType, autoscalingv2.PodsMetricSourceType,
@@ -112,7 +112,7 @@ func (f *found) metricType(kind autoscalingv2.MetricSourceType, present []string
 	}
 }
 
-// choice is what is said of two fields of which exactly one must be there.
+// exclusiveFields holds the names and error messages for two fields of which exactly one must be set.
 type choice struct{ first, second, none, both string }
 
 func external() choice {
@@ -120,7 +120,8 @@ func external() choice {
 		"may not set both a target value for metric and a per-pod target"}
 }
 
-// either checks that one of two fields is there, and not the other. Upstream's paths are those of different fields.
+// validateExactlyOne checks that exactly one of two fields is set. As upstream does, it reports the two errors at
+// different field paths.
 func (f *found) either(at *field.Path, first, second bool, say choice) {
 	switch {
 	case !first && !second:
@@ -149,7 +150,7 @@ func (f *found) metricTarget(name string, t *autoscalingv2.MetricTarget, at *fie
 	f.target(t, at.Child("target"))
 }
 
-// target: validateMetricTarget.
+// validateMetricTarget follows the upstream function of the same name.
 func (f *found) target(t *autoscalingv2.MetricTarget, at *field.Path) {
 	if t.Type == "" {
 		f.required(at.Child("type"), "must specify a metric target type")
@@ -169,7 +170,7 @@ func (f *found) target(t *autoscalingv2.MetricTarget, at *field.Path) {
 	}
 }
 
-// scalingRules: validateScalingRules.
+// validateScalingRules follows the upstream function of the same name.
 func (f *found) scalingRules(r *autoscalingv2.HPAScalingRules, at *field.Path) {
 	if r == nil {
 		return
@@ -195,7 +196,7 @@ func (f *found) scalingRules(r *autoscalingv2.HPAScalingRules, at *field.Path) {
 	}
 }
 
-// between checks a number of seconds.
+// validateRange checks that a number of seconds is between least and most, inclusive.
 func (f *found) between(at *field.Path, value, least, most int32) {
 	switch {
 	case value < least && least == 0:

@@ -14,7 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// containers checks the regular containers of a pod (pkg/apis/core/validation/validation.go validateContainers, v1.36).
+// validateContainers validates the regular containers of a pod (pkg/apis/core/validation/validation.go
+// validateContainers, v1.36).
 func (f *found) containers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
 	if len(spec.Containers) == 0 {
 		f.required(at, "")
@@ -32,7 +33,8 @@ func (f *found) containers(spec *corev1.PodSpec, volumes map[string]bool, at *fi
 	f.hostPorts(spec.Containers, at)
 }
 
-// initContainers checks those that run before; with restartPolicy Always one is a sidecar and may have probes.
+// validateInitContainers validates a pod's init containers. Only sidecars (restartPolicy Always) may have probes and
+// lifecycle hooks.
 func (f *found) initContainers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
 	names := map[string]bool{}
 	for i := range spec.Containers {
@@ -65,7 +67,8 @@ func (f *found) initContainers(spec *corev1.PodSpec, volumes map[string]bool, at
 	}
 }
 
-// ephemeralContainers checks those that are added to a pod (ValidatePodEphemeralContainersUpdate).
+// validateEphemeralContainers validates an update of a pod's ephemeral containers (upstream's
+// ValidatePodEphemeralContainersUpdate).
 func (f *found) ephemeralContainers(spec, old *corev1.PodSpec) {
 	at, volumes := specPath().Child("ephemeralContainers"), f.volumes(spec.Volumes, specPath().Child("volumes"))
 	targets := map[string]bool{}
@@ -99,7 +102,7 @@ func (f *found) ephemeralContainers(spec, old *corev1.PodSpec) {
 	}
 }
 
-// container checks what all kinds of containers have in common.
+// validateContainer validates the fields common to regular, init and ephemeral containers.
 func (f *found) container(c *corev1.Container, volumes map[string]bool, at *field.Path) {
 	if c.Name == "" {
 		f.required(at.Child("name"), "")
@@ -157,7 +160,7 @@ func (f *found) protocol(at *field.Path, p corev1.Protocol) {
 	oneOf(f, at, p, corev1.ProtocolSCTP, corev1.ProtocolTCP, corev1.ProtocolUDP)
 }
 
-// hostPorts: no two containers of a pod may ask for the same port of the node.
+// validateHostPorts checks that no two containers of a pod request the same host port.
 func (f *found) hostPorts(containers []corev1.Container, at *field.Path) {
 	taken := map[string]bool{}
 	for i := range containers {
@@ -333,7 +336,7 @@ func (f *found) hook(h *corev1.LifecycleHandler, grace *int64, at *field.Path) {
 	n.some(at)
 }
 
-// handlers checks that a probe or hook does exactly one thing.
+// handlerValidator checks that a probe or lifecycle hook has exactly one handler.
 type handlers struct {
 	found *found
 	count int
@@ -383,7 +386,7 @@ func (n *handlers) tcpSocket(at *field.Path, a *corev1.TCPSocketAction) {
 	}
 }
 
-// port checks a port's number or name.
+// validatePort validates a port number or name.
 func (f *found) port(p intstr.IntOrString, at *field.Path) {
 	if p.Type == intstr.Int {
 		f.invalid(at, p.IntValue(), validation.IsValidPortNum(p.IntValue())...)
@@ -392,7 +395,7 @@ func (f *found) port(p intstr.IntOrString, at *field.Path) {
 	f.invalid(at, p.StrVal, validation.IsValidPortName(p.StrVal)...)
 }
 
-// resources checks names and quantities, and that no request exceeds its limit.
+// validateResources validates resource names and quantities, and checks that no request exceeds its limit.
 func (f *found) resources(r *corev1.ResourceRequirements, at *field.Path) {
 	limits, requests := at.Child("limits"), at.Child("requests")
 	for _, name := range slices.Sorted(maps.Keys(r.Limits)) {
@@ -414,7 +417,8 @@ func (f *found) resources(r *corev1.ResourceRequirements, at *field.Path) {
 	}
 }
 
-// overcommitted: of native resources a node may promise more than it has, of others not; huge pages neither.
+// isOvercommitAllowed reports whether a resource can be overcommitted, which is true for native resources other than
+// huge pages.
 func overcommitted(name corev1.ResourceName) bool {
 	native := !strings.Contains(string(name), "/") || strings.Contains(string(name), corev1.ResourceDefaultNamespacePrefix)
 	return native && !strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix)

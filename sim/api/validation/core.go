@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// service: pkg/apis/core/validation/validation.go validateService, v1.36.
+// validateService follows the function of the same name in pkg/apis/core/validation/validation.go, v1.36.
 func (f *found) service(s *corev1.Service) {
 	at := specPath()
 	headless := s.Spec.ClusterIP == corev1.ClusterIPNone
@@ -70,7 +70,7 @@ func (f *found) servicePort(p *corev1.ServicePort, named bool, names map[string]
 	}
 }
 
-// servicePortsApart: no port or node port twice, and node ports only where the type has them.
+// validateUniqueServicePorts rejects duplicate ports and node ports, and node ports on a ClusterIP Service.
 func (f *found) servicePortsApart(s *corev1.Service) {
 	type key struct {
 		protocol corev1.Protocol
@@ -119,7 +119,7 @@ func (f *found) clusterIPs(s *corev1.Service) {
 	}
 }
 
-// address checks an IP address as the API takes it.
+// validateIP checks that ip is a valid IP address.
 func (f *found) address(at *field.Path, ip string) {
 	if _, err := netip.ParseAddr(ip); err != nil {
 		f.invalid(at, ip, "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)")
@@ -155,7 +155,8 @@ func (f *found) updatedService(s, old *corev1.Service) {
 	f.service(s)
 }
 
-// budget: pkg/apis/policy/validation/validation.go, v1.36. The name is checked as every object's is.
+// validatePDB validates the spec of a PodDisruptionBudget (pkg/apis/policy/validation/validation.go, v1.36). Its name
+// is subject only to the generic metadata rules.
 func (f *found) budget(b *policyv1.PodDisruptionBudget) {
 	at := specPath()
 	if b.Spec.MinAvailable != nil && b.Spec.MaxUnavailable != nil {
@@ -208,7 +209,7 @@ func (f *found) endpointSlice(s *discoveryv1.EndpointSlice) {
 	}
 }
 
-// maxSecretSize bounds the data of a Secret or ConfigMap: 1 MiB (pkg/apis/core/types.go).
+// maxSecretSize is the size limit for the data of a Secret or ConfigMap: 1 MiB (pkg/apis/core/types.go).
 const maxSecretSize = 1 << 20
 
 func (f *found) configMap(c *corev1.ConfigMap) {
@@ -292,8 +293,8 @@ func (f *found) updatedSecret(s, old *corev1.Secret) {
 	f.secret(s)
 }
 
-// event: an Event lies in the namespace of what it is about, in default if that has none
-// (pkg/apis/core/validation/events.go).
+// validateEvent checks that an Event is in the namespace of its involved object, or in default if that object is
+// cluster-scoped (pkg/apis/core/validation/events.go).
 func (f *found) event(e *corev1.Event) {
 	f.meta(e, subdomainName)
 	about := e.InvolvedObject.Namespace

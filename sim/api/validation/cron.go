@@ -6,8 +6,8 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// schedule returns what is wrong with the schedule of a CronJob, "" nothing is (pkg/apis/batch/validation/validation.go
-// validateScheduleFormat, v1.36).
+// scheduleError returns the validation message for an invalid CronJob schedule, or "" if it is valid
+// (pkg/apis/batch/validation/validation.go validateScheduleFormat, v1.36).
 func schedule(text string) string {
 	if strings.Contains(text, "TZ") {
 		return "cannot use TZ or CRON_TZ in schedule, use timeZone field instead"

@@ -1,10 +1,10 @@
-// Package validation says what is wrong with an object, in kube-apiserver's words (pkg/apis/*/validation, v1.36).
+// Package validation validates API objects, using kube-apiserver's error messages (pkg/apis/*/validation, v1.36).
 //
-// It leaves out the fields of volume types, security contexts and Windows, which nothing in the cluster looks at, and
-// checks kinds that are only stored by their metadata alone.
+// It leaves out the fields of most volume types, security contexts and Windows, which no simulated component reads. For
+// rarely used kinds it validates only the metadata.
 //
-// What always holds: nothing is changed; errors come in the order of upstream's functions; an object that has no errors
-// has none after a round trip through the store.
+// Validation never modifies an object, errors are returned in upstream's order, and a valid object remains valid after
+// a round trip through storage.
 //
-// It is driven by plain calls on defaulted objects. Start reading at Create and Update, then pod.go.
+// Objects must be defaulted first. Start reading at Create and Update, then pod.go.
 package validation

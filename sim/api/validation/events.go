@@ -9,10 +9,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// Models the rules for an Event that is written as events.k8s.io/v1 (pkg/apis/core/validation/events.go, v1.36). Leaves
-// out: that some of them also hold for a core Event with an eventTime.
+// Models the validation of Events written as events.k8s.io/v1 (pkg/apis/core/validation/events.go, v1.36). Leaves out:
+// applying some of these rules to core Events that have an eventTime.
 
-// EventV1 checks such an Event in its stored form. old is nil if it is created.
+// EventV1 validates an events.k8s.io/v1 Event after its conversion to the core type. old is nil for a create.
 func EventV1(e, old *corev1.Event) field.ErrorList {
 	f := &found{}
 	if !e.EventTime.IsZero() {
@@ -48,7 +48,7 @@ func EventV1(e, old *corev1.Event) field.ErrorList {
 	return f.list
 }
 
-// eventReport checks who reports what.
+// validateEventReporting validates an Event's reporting controller and instance, action, reason and message.
 func (f *found) eventReport(e *corev1.Event) {
 	if e.ReportingController == "" {
 		f.required(field.NewPath("reportingController"), "")
@@ -69,7 +69,7 @@ func (f *found) eventReport(e *corev1.Event) {
 	}
 }
 
-// eventUnchanged checks that an update changes only the metadata and the series.
+// validateEventUpdate checks that an update changes only an Event's metadata and series.
 func (f *found) eventUnchanged(e, old *corev1.Event) {
 	same := func(name string, is, was any) {
 		f.list = append(f.list, apivalidation.ValidateImmutableField(is, was, field.NewPath(name))...)

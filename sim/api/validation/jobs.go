@@ -12,13 +12,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// Models what pkg/apis/batch/validation, v1.36, says of completion indexes and of the policies of Jobs. Leaves out: the
-// limits of more than 100000 completions and of the numbers of rules.
+// Models the validation of a Job's completion indexes and policies (pkg/apis/batch/validation, v1.36). Leaves out: the
+// limits for more than 100000 completions and the limits on the number of rules.
 
-// maxIndexedParallelism is how many pods an indexed Job may have at once.
+// maxIndexedParallelism is the maximum parallelism of an indexed Job.
 const maxIndexedParallelism = 100000
 
-// indexedJob checks the fields that go with a completion index for each pod.
+// validateIndexedJob validates the Job fields that depend on the Indexed completion mode.
 func (f *found) indexedJob(s *batchv1.JobSpec, at *field.Path) {
 	if s.MaxFailedIndexes != nil && s.BackoffLimitPerIndex == nil {
 		f.required(at.Child("backoffLimitPerIndex"), "when maxFailedIndexes is specified")
@@ -52,7 +52,7 @@ func (f *found) indexedJob(s *batchv1.JobSpec, at *field.Path) {
 	}
 }
 
-// indexedName: the highest index must fit into a pod's host name.
+// validateIndexedJobName checks that the Job's name plus its highest index is a valid pod hostname.
 func (f *found) indexedName(j *batchv1.Job) {
 	mode, completions := j.Spec.CompletionMode, j.Spec.Completions
 	if mode == nil || *mode != batchv1.IndexedCompletion || completions == nil || *completions <= 0 {
@@ -92,7 +92,8 @@ func (f *found) successPolicy(policy *batchv1.SuccessPolicy, completions int, at
 	}
 }
 
-// countIndexes returns how many indexes a text like 0,2-4 names; they must be below end and in order.
+// countIndexes returns the number of indexes in a list such as "0,2-4". The indexes must be increasing and less than
+// end.
 func countIndexes(text string, end int) (total int, err error) {
 	if text == "" {
 		return 0, nil

@@ -7,7 +7,7 @@ import (
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 )
 
-// Names that are recognized without the library are those that the library allows.
+// The fast path in subdomainName must accept exactly the names that apimachinery accepts.
 func TestNamesAreAllowedAsTheLibraryDoes(t *testing.T) {
 	names := []string{""}
 	for i := 0; len(names[i]) < 5; i++ {

@@ -13,10 +13,10 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Models the checks of Ingresses, IngressClasses and NetworkPolicies (pkg/apis/networking/validation/validation.go,
-// v1.36). Leaves out: that what an older release has let in may stay.
+// Models the validation of Ingresses, IngressClasses and NetworkPolicies (pkg/apis/networking/validation/validation.go,
+// v1.36). Leaves out: tolerating existing values that an older release accepted.
 
-// ingress: pkg/apis/networking/validation ValidateIngressSpec.
+// validateIngress follows ValidateIngressSpec in pkg/apis/networking/validation.
 func (f *found) ingress(s *networkingv1.IngressSpec, at *field.Path) {
 	if len(s.Rules) == 0 && s.DefaultBackend == nil {
 		f.invalid(at, s.Rules, "either `defaultBackend` or `rules` must be specified")
@@ -51,7 +51,7 @@ func (f *found) ingress(s *networkingv1.IngressSpec, at *field.Path) {
 	}
 }
 
-// ingressHost checks a name, of which the first part may be a star.
+// validateIngressHost validates a host name whose first label may be a wildcard.
 func (f *found) ingressHost(at *field.Path, host string) {
 	if strings.Contains(host, "*") {
 		f.invalid(at, host, validation.IsWildcardDNS1123Subdomain(host)...)
@@ -60,7 +60,7 @@ func (f *found) ingressHost(at *field.Path, host string) {
 	}
 }
 
-// ingressTLS: validateIngressTLS.
+// validateIngressTLS follows the upstream function of the same name.
 func (f *found) ingressTLS(t *networkingv1.IngressTLS, at *field.Path) {
 	for i, host := range t.Hosts {
 		f.ingressHost(at.Child("hosts").Index(i), host)
@@ -129,7 +129,7 @@ func (f *found) ingressBackend(b *networkingv1.IngressBackend, at *field.Path) {
 	}
 }
 
-// objectReference: validateIngressTypedLocalObjectReference.
+// validateObjectReference follows upstream's validateIngressTypedLocalObjectReference.
 func (f *found) objectReference(group *string, kind, name string, at *field.Path) {
 	if group != nil {
 		f.subdomain(at.Child("apiGroup"), *group)
@@ -138,7 +138,7 @@ func (f *found) objectReference(group *string, kind, name string, at *field.Path
 	f.pathSegment(at.Child("name"), name)
 }
 
-// pathSegment checks a name that must be there and that is part of a URL.
+// validatePathSegment validates a required name that is used as a URL path segment.
 func (f *found) pathSegment(at *field.Path, name string) {
 	if name == "" {
 		f.required(at, "")
@@ -147,7 +147,7 @@ func (f *found) pathSegment(at *field.Path, name string) {
 	}
 }
 
-// ingressClass: validateIngressClassSpec.
+// validateIngressClass follows upstream's validateIngressClassSpec.
 func (f *found) ingressClass(s *networkingv1.IngressClassSpec, at *field.Path) {
 	if s.Controller == "" {
 		f.required(at.Child("controller"), "")
@@ -173,7 +173,7 @@ func (f *found) ingressClass(s *networkingv1.IngressClassSpec, at *field.Path) {
 	}
 }
 
-// networkPolicy: pkg/apis/networking/validation ValidateNetworkPolicySpec.
+// validateNetworkPolicy follows ValidateNetworkPolicySpec in pkg/apis/networking/validation.
 func (f *found) networkPolicy(s *networkingv1.NetworkPolicySpec, at *field.Path) {
 	f.selector(&s.PodSelector, at.Child("podSelector"))
 	for i := range s.Ingress {
@@ -211,7 +211,7 @@ func (f *found) peer(p *networkingv1.NetworkPolicyPeer, at *field.Path) {
 	}
 }
 
-// ipBlock: ValidateIPBlock.
+// validateIPBlock follows upstream's ValidateIPBlock.
 func (f *found) ipBlock(b *networkingv1.IPBlock, at *field.Path) {
 	if b.CIDR == "" {
 		f.required(at.Child("cidr"), "")
@@ -234,7 +234,7 @@ func (f *found) ipBlock(b *networkingv1.IPBlock, at *field.Path) {
 
 const notCIDR = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
 
-// policyPorts: ValidateNetworkPolicyPort.
+// validatePolicyPorts validates each port as upstream's ValidateNetworkPolicyPort does.
 func (f *found) policyPorts(ports []networkingv1.NetworkPolicyPort, at *field.Path) {
 	for i, port := range ports {
 		here := at.Index(i)

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// createdPod: pkg/apis/core/validation/validation.go ValidatePodCreate, v1.36.
+// validatePodCreate follows ValidatePodCreate in pkg/apis/core/validation/validation.go, v1.36.
 func (f *found) createdPod(p *corev1.Pod) {
 	f.podMetadataAndSpec(p)
 	if len(p.Spec.EphemeralContainers) > 0 {
@@ -46,10 +46,10 @@ func (f *found) podMetadataAndSpec(p *corev1.Pod) {
 	}
 }
 
-// podAnnotations checks the annotations that count as fields (ValidatePodSpecificAnnotations).
+// validatePodAnnotations validates the pod annotations that act as fields (upstream's ValidatePodSpecificAnnotations).
 func (f *found) podAnnotations(annotations map[string]string, s *corev1.PodSpec, at *field.Path) {
 	var keys []string
-	for key := range annotations { // any order: sorted below
+	for key := range annotations { // any order: the keys are sorted below
 		if strings.Contains(key, ".kubernetes.io/") {
 			keys = append(keys, key)
 		}
@@ -80,7 +80,7 @@ func (f *found) podAnnotations(annotations map[string]string, s *corev1.PodSpec,
 	}
 }
 
-// podTemplate checks a template (ValidatePodTemplateSpec).
+// validatePodTemplate follows upstream's ValidatePodTemplateSpec.
 func (f *found) podTemplate(t *corev1.PodTemplateSpec, at *field.Path) {
 	f.labels(at.Child("labels"), t.Labels)
 	f.annotations(at.Child("annotations"), t.Annotations)
@@ -91,7 +91,7 @@ func (f *found) podTemplate(t *corev1.PodTemplateSpec, at *field.Path) {
 	}
 }
 
-// podSpec checks the specification of a pod, or of a template.
+// validatePodSpec validates the spec of a pod or pod template.
 func (f *found) podSpec(s *corev1.PodSpec, at *field.Path, isPod bool) {
 	if s.TerminationGracePeriodSeconds == nil {
 		f.required(at.Child("terminationGracePeriodSeconds"), "")
@@ -128,7 +128,7 @@ func (f *found) podSpec(s *corev1.PodSpec, at *field.Path, isPod bool) {
 	optional(f, at.Child("preemptionPolicy"), s.PreemptionPolicy, corev1.PreemptLowerPriority, corev1.PreemptNever)
 }
 
-// podNames checks the names that a pod's specification holds.
+// validatePodNames validates the service account name, node name, hostname and subdomain of a pod spec.
 func (f *found) podNames(s *corev1.PodSpec, at *field.Path) {
 	if s.ServiceAccountName != "" {
 		f.subdomain(at.Child("serviceAccountName"), s.ServiceAccountName)
@@ -144,7 +144,8 @@ func (f *found) podNames(s *corev1.PodSpec, at *field.Path) {
 	}
 }
 
-// hostNetworkPorts: in a template the host's port may be left out, it is defaulted in the pod.
+// validateHostNetworkPorts checks that each hostPort equals its containerPort. A template may omit hostPort, which is
+// then defaulted in the pod.
 func (f *found) hostNetworkPorts(s *corev1.PodSpec, at *field.Path, isPod bool) {
 	for i := range s.Containers {
 		for j, p := range s.Containers[i].Ports {
@@ -156,7 +157,8 @@ func (f *found) hostNetworkPorts(s *corev1.PodSpec, at *field.Path, isPod bool) 
 	}
 }
 
-// volumes checks names and, of the types that people use, the sources; it returns the names of the sound ones.
+// validateVolumes validates volume names and the sources of common volume types. It returns the names of the valid
+// volumes.
 func (f *found) volumes(volumes []corev1.Volume, at *field.Path) map[string]bool {
 	if len(volumes) == 0 {
 		return nil
@@ -210,7 +212,8 @@ func (f *found) volumeSource(s *corev1.VolumeSource, at *field.Path) {
 	}
 }
 
-// updatedPod: of a pod's specification very little may change (ValidatePodUpdate).
+// validatePodUpdate checks that an update changes only the few mutable fields of a pod spec (upstream's
+// ValidatePodUpdate).
 func (f *found) updatedPod(p, old *corev1.Pod) {
 	f.podMetadataAndSpec(p)
 	if !f.sameContainers(p.Spec.Containers, old.Spec.Containers, specPath().Child("containers")) ||
@@ -250,7 +253,8 @@ const updatable = "`spec.containers[*].image`,`spec.initContainers[*].image`,`sp
 	"`spec.tolerations` (only additions to existing tolerations)," +
 	"`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)"
 
-// sameContainers reports whether the containers can be compared one by one.
+// validateContainerUpdates validates updated container images. It reports false if containers were added or removed, so
+// that the lists cannot be compared.
 func (f *found) sameContainers(list, old []corev1.Container, at *field.Path) bool {
 	if len(list) != len(old) {
 		f.forbidden(at, "pod updates may not add or remove containers")
@@ -282,7 +286,7 @@ func (f *found) shorterDeadline(d, old *int64) bool {
 	return true
 }
 
-// addedTolerations: tolerations may be added, and their seconds changed.
+// validateTolerationUpdate allows only adding tolerations and changing their tolerationSeconds.
 func (f *found) addedTolerations(list, old []corev1.Toleration) {
 	for _, was := range old {
 		kept := false
@@ -311,8 +315,8 @@ func (f *found) deletedGates(list, old []corev1.PodSchedulingGate) {
 	}
 }
 
-// gatedPod: what narrows the choice of nodes may be added while a gate keeps the pod from being scheduled. munged gets
-// what may have changed put back.
+// validateGatedPodUpdate allows adding node selection constraints while a scheduling gate holds the pod. It resets the
+// fields that may change in munged to their old values.
 func (f *found) gatedPod(munged, old *corev1.PodSpec) {
 	for _, key := range slices.Sorted(maps.Keys(old.NodeSelector)) {
 		if value, kept := munged.NodeSelector[key]; !kept || value != old.NodeSelector[key] {

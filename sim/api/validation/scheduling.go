@@ -17,7 +17,7 @@ func (f *found) tolerations(list []corev1.Toleration, at *field.Path) {
 	for i, t := range list {
 		if (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable) && t.Value == "" &&
 			t.Operator == corev1.TolerationOpExists && t.Effect == corev1.TaintEffectNoExecute {
-			continue // admission gives these to nearly every pod
+			continue // fast path: admission adds these two tolerations to nearly every pod
 		}
 		here := at.Index(i)
 		if t.Key != "" {
@@ -52,7 +52,7 @@ func (f *found) taintEffect(effect corev1.TaintEffect, at *field.Path) {
 	oneOf(f, at, effect, corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute)
 }
 
-// taints checks a Node's taints. That they are said to lie in the metadata is upstream's.
+// validateTaints validates a Node's taints. Like upstream, it reports errors under metadata.taints.
 func (f *found) taints(taints []corev1.Taint) {
 	seen := map[string]bool{}
 	for i, t := range taints {
@@ -209,7 +209,7 @@ func (f *found) topologySpread(list []corev1.TopologySpreadConstraint, at *field
 	}
 }
 
-// highestUserPriority is the largest value of a class that is not the system's (pkg/apis/scheduling/types.go).
+// highestUserPriority is the maximum value of a user-defined PriorityClass (pkg/apis/scheduling/types.go).
 const highestUserPriority = 1_000_000_000
 
 func (f *found) priorityClass(c *schedulingv1.PriorityClass) {

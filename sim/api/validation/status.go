@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// status checks an update of a status.
+// validateStatusUpdate validates an update of the status subresource.
 func (f *found) status(obj, old runtime.Object) {
 	at := field.NewPath("status")
 	switch o := obj.(type) {

@@ -26,11 +26,11 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the checks of kinds that are only stored (pkg/apis/*/validation/validation.go, v1.36): required fields, and
-// fields that must not change. Leaves out: what a source of a PersistentVolume must say, names of resources in
-// LimitRanges and ResourceQuotas, and rarely used kinds, of which only the metadata is checked.
+// Models the validation of RBAC, storage and other less common kinds (pkg/apis/*/validation/validation.go, v1.36):
+// required and immutable fields. Leaves out: the contents of PersistentVolume sources, resource names in LimitRanges
+// and ResourceQuotas, and rarely used kinds, for which only the metadata is validated.
 
-// stored checks an object of a kind that is only stored, but for its metadata.
+// validateOtherKind validates everything but the metadata of a kind that Create and Update do not handle directly.
 func (f *found) stored(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *rbacv1.Role:
@@ -98,7 +98,7 @@ func (f *found) storedRest(obj runtime.Object) {
 	}
 }
 
-// rules: pkg/apis/rbac/validation ValidatePolicyRule.
+// validatePolicyRules validates each rule as ValidatePolicyRule in pkg/apis/rbac/validation does.
 func (f *found) rules(rules []rbacv1.PolicyRule, namespaced bool) {
 	for i := range rules {
 		r, at := &rules[i], field.NewPath("rules").Index(i)
@@ -165,7 +165,7 @@ func (f *found) subjects(subjects []rbacv1.Subject, namespaced bool) {
 	}
 }
 
-// accessModes are those that a volume can have.
+// supportedAccessModes returns the valid access modes of a volume.
 func accessModes() []corev1.PersistentVolumeAccessMode {
 	return []corev1.PersistentVolumeAccessMode{corev1.ReadOnlyMany, corev1.ReadWriteMany, corev1.ReadWriteOnce,
 		corev1.ReadWriteOncePod}
@@ -185,7 +185,7 @@ func (f *found) accessModes(modes []corev1.PersistentVolumeAccessMode, detail st
 	}
 }
 
-// claim: pkg/apis/core/validation ValidatePersistentVolumeClaimSpec.
+// validatePVCSpec follows ValidatePersistentVolumeClaimSpec in pkg/apis/core/validation.
 func (f *found) claim(s *corev1.PersistentVolumeClaimSpec, at *field.Path) {
 	f.accessModes(s.AccessModes, "at least 1 access mode is required", at.Child("accessModes"))
 	f.selector(s.Selector, at.Child("selector"))
@@ -201,7 +201,7 @@ func (f *found) claim(s *corev1.PersistentVolumeClaimSpec, at *field.Path) {
 	optional(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
 }
 
-// volume: pkg/apis/core/validation ValidatePersistentVolumeSpec.
+// validatePVSpec follows ValidatePersistentVolumeSpec in pkg/apis/core/validation.
 func (f *found) volume(s *corev1.PersistentVolumeSpec, at *field.Path) {
 	f.accessModes(s.AccessModes, "", at.Child("accessModes"))
 	if len(s.Capacity) == 0 {
@@ -221,7 +221,7 @@ func (f *found) volume(s *corev1.PersistentVolumeSpec, at *field.Path) {
 	optional(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
 }
 
-// limitRange: pkg/apis/core/validation ValidateLimitRange.
+// validateLimitRange follows ValidateLimitRange in pkg/apis/core/validation.
 func (f *found) limitRange(s *corev1.LimitRangeSpec, at *field.Path) {
 	seen := map[string]bool{}
 	for i := range s.Limits {
@@ -271,7 +271,7 @@ func (f *found) storageClass(c *storagev1.StorageClass) {
 		storagev1.VolumeBindingWaitForFirstConsumer)
 }
 
-// replicationController: pkg/apis/core/validation ValidateReplicationControllerSpec.
+// validateReplicationController follows ValidateReplicationControllerSpec in pkg/apis/core/validation.
 func (f *found) replicationController(s *corev1.ReplicationControllerSpec, at *field.Path) {
 	f.nonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
 	if len(s.Selector) == 0 {
@@ -283,7 +283,7 @@ func (f *found) replicationController(s *corev1.ReplicationControllerSpec, at *f
 		f.required(template, "")
 		return
 	}
-	for key, value := range s.Selector { // any order: one that differs is enough
+	for key, value := range s.Selector { // any order: any mismatching label yields the same error
 		if s.Template.Labels[key] != value {
 			f.invalid(template.Child("metadata").Child("labels"), s.Template.Labels,
 				"`selector` does not match template `labels`")
@@ -297,7 +297,7 @@ func (f *found) replicationController(s *corev1.ReplicationControllerSpec, at *f
 	}
 }
 
-// updatedStored: what may not change in a kind that is only stored.
+// validateOtherKindUpdate is like validateOtherKind, but also checks the kind's immutable fields.
 func (f *found) updatedStored(obj, old runtime.Object) {
 	f.stored(obj)
 	switch o := obj.(type) {
@@ -332,10 +332,10 @@ func (f *found) updatedStored(obj, old runtime.Object) {
 
 func (f *found) updatedClaim(c, old *corev1.PersistentVolumeClaim) {
 	was := old.Spec.DeepCopy()
-	if was.VolumeName == "" { // who binds it may name the volume
+	if was.VolumeName == "" { // binding an unbound claim may set its volume name
 		was.VolumeName = c.Spec.VolumeName
 	}
-	was.StorageClassName = cmp.Or(was.StorageClassName, c.Spec.StorageClassName) // it may get the default one late
+	was.StorageClassName = cmp.Or(was.StorageClassName, c.Spec.StorageClassName) // the default StorageClass may be assigned retroactively
 	was.Resources.Requests = c.Spec.Resources.Requests
 	was.VolumeAttributesClassName = c.Spec.VolumeAttributesClassName
 	if !equality.Semantic.DeepEqual(c.Spec, *was) {
@@ -348,7 +348,7 @@ func (f *found) updatedClaim(c, old *corev1.PersistentVolumeClaim) {
 	}
 }
 
-// clusterWide reports whether the objects of a kind lie in no namespace.
+// isClusterScoped reports whether obj is of one of the cluster-scoped kinds validated in this file.
 func clusterWide(obj metav1.Object) bool {
 	switch obj.(type) {
 	case *corev1.PersistentVolume, *rbacv1.ClusterRole, *rbacv1.ClusterRoleBinding, *storagev1.StorageClass,
@@ -360,8 +360,8 @@ func clusterWide(obj metav1.Object) bool {
 	return false
 }
 
-// storedMeta checks the metadata of a kind that is only stored and that has a rule of its own for names. Of others the
-// server checks it by the rule for all.
+// validateOtherKindMeta validates the metadata of the remaining kinds whose names must be DNS subdomains. For all other
+// kinds, the server applies the generic rules in Meta.
 func (f *found) storedMeta(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *networkingv1.Ingress, *networkingv1.IngressClass, *networkingv1.NetworkPolicy, *corev1.PersistentVolumeClaim,

@@ -25,29 +25,30 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Meta checks the metadata that every object has, when nothing more exact has been said of it
-// (apiserver pkg/registry/rest/create.go, v0.36).
+// Meta validates an object's metadata by the generic rules that apply when its kind has no stricter ones (apiserver
+// pkg/registry/rest/create.go, v0.36).
 func Meta(obj metav1.Object, namespaced bool) field.ErrorList {
 	return apivalidation.ValidateObjectMetaAccessor(obj, namespaced, path.ValidatePathSegmentName,
 		field.NewPath("metadata"))
 }
 
-// MetaUpdate checks the metadata of an object that is to replace old: that it is sound, and that the object's identity
-// is left alone.
+// MetaUpdate validates the metadata of an object that replaces old, and checks that its immutable metadata is
+// unchanged.
 func MetaUpdate(obj, old metav1.Object, namespaced bool) field.ErrorList {
 	if sameMeta(obj, old) {
-		return nil // old's metadata was checked when it was stored: most updates are of a status or a Lease
+		return nil // fast path for status and Lease updates: this metadata was validated when old was stored
 	}
 	return append(Meta(obj, namespaced),
 		apivalidation.ValidateObjectMetaAccessorUpdate(obj, old, field.NewPath("metadata"))...)
 }
 
-// sameTexts is maps.Equal. The versions of an object mostly share one map.
+// sameStringMap is like maps.Equal with a fast path for an identical map, which successive versions of an object
+// usually share.
 func sameTexts(a, b map[string]string) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() || maps.Equal(a, b)
 }
 
-// sameMeta reports whether two versions of an object have all in common that is checked.
+// sameMeta reports whether two versions of an object agree on all the metadata that is validated.
 func sameMeta(obj, old metav1.Object) bool {
 	return obj.GetName() == old.GetName() && obj.GetNamespace() == old.GetNamespace() && obj.GetUID() == old.GetUID() &&
 		obj.GetGenerateName() == old.GetGenerateName() && obj.GetResourceVersion() != "" &&
@@ -64,8 +65,8 @@ func sameOwner(a, b metav1.OwnerReference) bool {
 		ptr.Equal(a.Controller, b.Controller) && ptr.Equal(a.BlockOwnerDeletion, b.BlockOwnerDeletion)
 }
 
-// Create checks an object that is to be created, defaulted and with its name. named is set if the kind has a rule of
-// its own for names: then the metadata has been checked as well. Otherwise that is left to Meta.
+// Create validates a new object, which must already be defaulted and named. metaChecked is true if the kind has its own
+// naming rule, in which case the metadata was validated too. Otherwise the caller must call Meta.
 func Create(obj runtime.Object) (errs field.ErrorList, named bool) {
 	f := &found{}
 	switch o := obj.(type) {
@@ -88,7 +89,7 @@ func Create(obj runtime.Object) (errs field.ErrorList, named bool) {
 	case *policyv1.PodDisruptionBudget:
 		f.budget(o)
 	case *corev1.Service:
-		f.meta(o, labelName) // RelaxedServiceNameValidation: beta on 1.36; before: NameIsDNS1035Label
+		f.meta(o, labelName) // RelaxedServiceNameValidation is on since v1.36; earlier releases use NameIsDNS1035Label
 		f.service(o)
 	case *corev1.Node:
 		f.meta(o, subdomainName)
@@ -108,7 +109,8 @@ func Create(obj runtime.Object) (errs field.ErrorList, named bool) {
 	return f.list, f.named
 }
 
-// createdRest checks kinds of which little more than the name is checked.
+// validateSimpleCreate validates a new object of a kind that Create does not handle itself, mostly kinds with few rules
+// beyond their name.
 func (f *found) createdRest(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Namespace:
@@ -143,7 +145,7 @@ func (f *found) createdRest(obj runtime.Object) {
 	}
 }
 
-// Update checks an object that is to replace old, or a subresource of it. The metadata is checked by Meta and
+// Update validates an update of old or of one of its subresources. The metadata is validated separately by Meta and
 // MetaUpdate.
 func Update(obj, old runtime.Object, subresource string) field.ErrorList {
 	f := &found{}
@@ -196,17 +198,17 @@ func Update(obj, old runtime.Object, subresource string) field.ErrorList {
 	return f.list
 }
 
-// found collects what is wrong.
+// validator accumulates the validation errors of one object.
 type found struct {
 	list  field.ErrorList
-	named bool // the metadata was looked at
+	named bool // the object's metadata has been validated
 }
 
-// The rules for names, by kind.
+// labelName validates the names of kinds that must be DNS labels.
 var labelName = apivalidation.NameIsDNSLabel
 
-// subdomainName leaves to the library's regular expression only the names that are wrong, or nearly so: each pod and
-// each event has one.
+// subdomainName validates a DNS subdomain name. Because it runs for every pod and Event, it accepts clearly valid names
+// itself and passes only the rest to the library's regular expression.
 func subdomainName(name string, prefix bool) []string {
 	before := '.'
 	for _, c := range name {
@@ -241,21 +243,21 @@ func (f *found) meta(obj metav1.Object, name apivalidation.ValidateNameFunc) {
 	f.add(apivalidation.ValidateObjectMetaAccessor(obj, !wide, name, field.NewPath("metadata"))...)
 }
 
-// onlyNamed reports whether an object's metadata has a name and a valid namespace, and nothing else to check. That is
-// so with events, which are most of what is created.
+// hasOnlyNameAndNamespace reports whether an object's metadata has a name, a valid namespace and nothing else to
+// validate. This is true of Events, which make up most creates.
 func onlyNamed(obj metav1.Object) bool {
 	return obj.GetName() != "" && obj.GetGenerateName() == "" && obj.GetGeneration() >= 0 &&
 		len(obj.GetLabels())+len(obj.GetAnnotations())+len(obj.GetOwnerReferences())+len(obj.GetFinalizers())+
 			len(obj.GetManagedFields()) == 0 && plainLabel(obj.GetNamespace())
 }
 
-// plainLabel reports whether a name is a valid DNS label.
+// isDNSLabel reports whether name is a valid DNS label.
 func plainLabel(name string) bool {
 	return len(name) <= validation.DNS1123LabelMaxLength && !strings.Contains(name, ".") &&
 		len(subdomainName(name, false)) == 0
 }
 
-// invalid adds an error for each message.
+// invalid adds an Invalid error for each message.
 func (f *found) invalid(at *field.Path, value any, messages ...string) {
 	for _, message := range messages {
 		f.add(field.Invalid(at, value, message))
@@ -271,7 +273,7 @@ func (f *found) nonNegative(at *field.Path, value int64) {
 	}
 }
 
-// nonNegative32 checks a number that may be absent.
+// validateNonNegative32 checks that an optional number is not negative.
 func (f *found) nonNegative32(at *field.Path, value *int32) {
 	if value != nil {
 		f.nonNegative(at, int64(*value))
@@ -310,7 +312,8 @@ func (f *found) annotations(at *field.Path, annotations map[string]string) {
 	f.add(apivalidation.ValidateAnnotations(annotations, at)...)
 }
 
-// oneOf checks a value that must be one of those allowed: absent is Required, another NotSupported.
+// validateEnum checks that value is one of allowed. It adds a Required error for an empty value and a NotSupported
+// error for any other.
 func oneOf[T ~string](f *found, at *field.Path, value T, allowed ...T) {
 	switch {
 	case value == "":
@@ -320,14 +323,14 @@ func oneOf[T ~string](f *found, at *field.Path, value T, allowed ...T) {
 	}
 }
 
-// optional is oneOf for a value that may be absent.
+// validateOptionalEnum is like validateEnum, but accepts a nil value.
 func optional[T ~string](f *found, at *field.Path, value *T, allowed ...T) {
 	if value != nil && !slices.Contains(allowed, *value) {
 		f.add(field.NotSupported(at, *value, allowed))
 	}
 }
 
-// unique adds a Duplicate error for a name that was seen before.
+// validateUnique adds a Duplicate error if name is already in seen, and records it there.
 func (f *found) unique(at *field.Path, seen map[string]bool, name string) {
 	if seen[name] {
 		f.add(field.Duplicate(at, name))

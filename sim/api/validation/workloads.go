@@ -17,7 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// deploymentSpec: pkg/apis/apps/validation/validation.go, v1.36, as all of the following.
+// validateDeploymentSpec and the other apps validators in this file follow pkg/apis/apps/validation/validation.go,
+// v1.36.
 func (f *found) deploymentSpec(s *appsv1.DeploymentSpec) {
 	at := specPath()
 	f.replicas(at.Child("replicas"), s.Replicas)
@@ -34,7 +35,7 @@ func (f *found) deploymentSpec(s *appsv1.DeploymentSpec) {
 	}
 }
 
-// workloadSelector: a workload must select something.
+// validateWorkloadSelector checks that a workload's selector is present, valid and not empty.
 func (f *found) workloadSelector(s *metav1.LabelSelector, kind string) {
 	at := specPath().Child("selector")
 	if s == nil {
@@ -47,7 +48,8 @@ func (f *found) workloadSelector(s *metav1.LabelSelector, kind string) {
 	}
 }
 
-// templateFor checks a template whose pods must match the selector, run for ever and have no deadline.
+// validateWorkloadTemplate validates a pod template that must match the selector, use restartPolicy Always and have no
+// active deadline.
 func (f *found) templateFor(t *corev1.PodTemplateSpec, s *metav1.LabelSelector, kind string) {
 	at := specPath().Child("template")
 	if f.matches(t, s) {
@@ -62,7 +64,8 @@ func (f *found) templateFor(t *corev1.PodTemplateSpec, s *metav1.LabelSelector, 
 	}
 }
 
-// matches checks that a selector selects the template's labels; it reports whether it could be read at all.
+// validateSelectorMatch checks that a selector matches the template's labels. It reports whether the selector could be
+// parsed.
 func (f *found) matches(t *corev1.PodTemplateSpec, s *metav1.LabelSelector) bool {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {
@@ -111,7 +114,7 @@ func (f *found) countOrPercent(v *intstr.IntOrString, at *field.Path) {
 	}
 }
 
-// percentOf returns the number before a %.
+// percentOf returns the number in a percentage such as "25%". ok is false if v is not a valid percentage.
 func percentOf(v *intstr.IntOrString) (percent int, ok bool) {
 	if v == nil || v.Type != intstr.String || len(validation.IsValidPercent(v.StrVal)) > 0 {
 		return 0, false
@@ -139,7 +142,7 @@ func (f *found) atMost100Percent(v *intstr.IntOrString, at *field.Path) {
 func (f *found) replicaSetSpec(s *appsv1.ReplicaSetSpec) {
 	f.replicas(specPath().Child("replicas"), s.Replicas)
 	f.nonNegative(specPath().Child("minReadySeconds"), int64(s.MinReadySeconds))
-	f.workloadSelector(s.Selector, "deployment") // sic
+	f.workloadSelector(s.Selector, "deployment") // upstream's message says "deployment" for ReplicaSets too
 	f.templateFor(&s.Template, s.Selector, "ReplicaSet")
 }
 
@@ -219,9 +222,9 @@ func (f *found) statefulSetSpec(s *appsv1.StatefulSetSpec) {
 	f.workloadSelector(s.Selector, "statefulset")
 	template := &s.Template
 	if len(s.VolumeClaimTemplates) > 0 || template.Spec.Hostname != "" || template.Spec.Subdomain != "" {
-		template = template.DeepCopy() // the controller sets these itself
+		template = template.DeepCopy() // the StatefulSet controller sets hostname, subdomain and claim volumes itself
 		template.Spec.Hostname, template.Spec.Subdomain = "", ""
-		for _, claim := range s.VolumeClaimTemplates { // they replace volumes of their names
+		for _, claim := range s.VolumeClaimTemplates { // claim templates replace volumes of the same name
 			template.Spec.Volumes = slices.DeleteFunc(template.Spec.Volumes, func(v corev1.Volume) bool {
 				return v.Name == claim.Name
 			})
@@ -275,7 +278,7 @@ func (f *found) updatedStatefulSet(s, old *appsv1.StatefulSet) {
 	}
 }
 
-// job: pkg/apis/batch/validation/validation.go, v1.36.
+// validateJob validates a Job as pkg/apis/batch/validation/validation.go does in v1.36.
 func (f *found) job(j *batchv1.Job) {
 	f.meta(j, subdomainName)
 	f.generatedSelector(j)
@@ -293,7 +296,7 @@ func (f *found) job(j *batchv1.Job) {
 	}
 }
 
-// generatedSelector: who writes the Job's own labels or selector must say manualSelector.
+// validateGeneratedSelector checks that a Job without manualSelector has the generated labels and selector.
 func (f *found) generatedSelector(j *batchv1.Job) {
 	if j.Spec.ManualSelector != nil && *j.Spec.ManualSelector || j.Spec.Selector == nil {
 		return
@@ -302,7 +305,7 @@ func (f *found) generatedSelector(j *batchv1.Job) {
 	for _, l := range [...][2]string{{"controller-uid", string(j.UID)}, {"job-name", j.Name},
 		{batchv1.ControllerUidLabel, string(j.UID)}, {batchv1.JobNameLabel, j.Name}} {
 		value, has := j.Spec.Template.Labels[l[0]]
-		if prefixed := strings.Contains(l[0], "/"); !has && !prefixed { // a Job from before v1.27 lacks those
+		if prefixed := strings.Contains(l[0], "/"); !has && !prefixed { // Jobs created before v1.27 lack the prefixed labels
 			f.required(at.Child("labels").Key(l[0]), fmt.Sprintf("must be '%s'", l[1]))
 		} else if has && value != l[1] {
 			f.invalid(at.Child("labels").Key(l[0]), j.Spec.Template.Labels, fmt.Sprintf("must be '%s'", l[1]))
@@ -317,7 +320,7 @@ func (f *found) generatedSelector(j *batchv1.Job) {
 
 func (f *found) jobSpec(s *batchv1.JobSpec, at *field.Path) {
 	f.nonNegative32(at.Child("parallelism"), s.Parallelism)
-	if s.Completions == nil || *s.Completions > MaxPods { // a Job runs no more pods than it needs completions
+	if s.Completions == nil || *s.Completions > MaxPods { // the number of completions also caps how many pods a Job runs
 		f.withinPodLimit(at.Child("parallelism"), s.Parallelism)
 	}
 	f.nonNegative32(at.Child("completions"), s.Completions)
@@ -365,7 +368,7 @@ func (f *found) updatedJob(j, old *batchv1.Job) {
 	f.immutable(at.Child("selector"), j.Spec.Selector, old.Spec.Selector)
 	template := &old.Spec.Template
 	if old.Spec.Suspend != nil && *old.Spec.Suspend && old.Status.StartTime == nil {
-		template = template.DeepCopy() // a Job that never started may be sent elsewhere
+		template = template.DeepCopy() // scheduling constraints are mutable while a suspended Job has never started
 		template.Spec.NodeSelector = j.Spec.Template.Spec.NodeSelector
 		template.Spec.Tolerations = j.Spec.Template.Spec.Tolerations
 		template.Spec.SchedulingGates = j.Spec.Template.Spec.SchedulingGates
@@ -380,10 +383,11 @@ func (f *found) updatedJob(j, old *batchv1.Job) {
 	f.immutable(at.Child("successPolicy"), j.Spec.SuccessPolicy, old.Spec.SuccessPolicy)
 }
 
-// cronJob: pkg/apis/batch/validation/validation.go, v1.36. The name must leave room for the suffix of the Jobs.
+// validateCronJob validates a CronJob as pkg/apis/batch/validation/validation.go does in v1.36. The name must leave
+// room for the suffix of its Jobs' names.
 func (f *found) cronJob(c *batchv1.CronJob) {
 	f.meta(c, subdomainName)
-	if len(c.Name) > 52 { // 63 less an 11 character suffix
+	if len(c.Name) > 52 { // the 63-character limit minus an 11-character Job name suffix
 		f.invalid(field.NewPath("metadata").Child("name"), c.Name, "must be no more than 52 characters")
 	}
 	if c.Spec.Schedule == "" {
@@ -401,15 +405,16 @@ func (f *found) cronJob(c *batchv1.CronJob) {
 	f.nonNegative32(specPath().Child("failedJobsHistoryLimit"), c.Spec.FailedJobsHistoryLimit)
 }
 
-// MaxPods is the most pods that one workload may ask for at a time. It is the most that Kubernetes supports in a whole
-// cluster (kubernetes.io/docs/setup/best-practices/cluster-large). A real API server has no such limit.
+// MaxPods is the maximum number of pods that one workload may request at a time. It equals the maximum that Kubernetes
+// supports in a whole cluster (kubernetes.io/docs/setup/best-practices/cluster-large). A real API server has no such
+// limit.
 const MaxPods = 150_000
 
-// TooManyPods is the detail of the error about a workload that asks for more than MaxPods.
+// TooManyPods is the error detail for a workload that requests more than MaxPods.
 const TooManyPods = "ksim simulates at most 150000 pods, the most that Kubernetes supports (a real API server " +
 	"would accept this value)"
 
-// replicas checks the number of replicas of a workload, which may be absent.
+// validateReplicas validates a workload's optional replica count.
 func (f *found) replicas(at *field.Path, count *int32) {
 	f.nonNegative32(at, count)
 	f.withinPodLimit(at, count)

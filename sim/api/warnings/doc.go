@@ -1,7 +1,8 @@
-// Package warnings is what API servers say of objects that they accept: what is deprecated in them, has no effect or
-// contradicts itself.
+// Package warnings produces the warnings that API servers return for objects they accept: fields that are deprecated,
+// have no effect or conflict with each other. The texts and their order match the simulated release. Start reading at
+// ForObject.
 //
-// Models pkg/api/{pod,service,node}/warnings.go and util.go and the deprecations of API versions (apiserver
-// pkg/endpoints/deprecation), v1.19 to v1.37. Leaves out: volumes, overlapping paths of projected files, fractional
-// bytes of ephemeral storage. What always holds: the texts and their order are those of the release. Start at Of.
+// Models API server warnings (pkg/api/{pod,service,node}/warnings.go and util.go, apiserver pkg/endpoints/deprecation,
+// v1.19 to v1.37): warnings about pods, Services and deprecated API versions. Leaves out: volumes, overlapping paths of
+// projected files and fractional bytes of ephemeral storage.
 package warnings

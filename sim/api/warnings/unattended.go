@@ -9,8 +9,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Unattended says which controller a new object of a modelled kind waits for in vain, because ksim does not have it;
-// "" if there is none. Kinds that are only stored have their own warning: see Resource.Warning.
+// MissingController returns a warning if a new object of a modeled kind depends on a controller that ksim does not
+// have, and "" otherwise. Kinds that are only stored have their own warning; see Resource.Warning.
 func Unattended(obj runtime.Object) string {
 	switch o := obj.(type) {
 	case *corev1.Service:

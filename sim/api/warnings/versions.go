@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// versions are API versions that servers once served with a warning (APILifecycleDeprecated, Removed and Replacement
-// in k8s.io/api and the aggregated APIs; kubernetes.io/docs/reference/using-api/deprecation-guide). kinds: "" for all.
+// deprecatedVersions lists the API versions that are or were served with a deprecation warning (APILifecycleDeprecated,
+// Removed and Replacement in k8s.io/api and the aggregated APIs;
+// kubernetes.io/docs/reference/using-api/deprecation-guide). An empty kinds field means all kinds.
 var versions = [...]struct {
 	apiVersion, kinds   string
-	deprecated, removed int // minors; removed 0: it is still served
+	deprecated, removed int // minor releases; removed is 0 if the version is still served
 	replacement         string
 }{
 	{"v1", "Endpoints", 33, 0, "discovery.k8s.io/v1 EndpointSlice"},
@@ -38,11 +39,11 @@ var versions = [...]struct {
 	{"flowcontrol.apiserver.k8s.io/v1beta3", "", 29, 32, "flowcontrol.apiserver.k8s.io/v1"},
 }
 
-// firstVersions is the first minor that says so.
+// deprecationWarningsMinor is the first minor release that warns about deprecated API versions.
 const firstVersions = 19
 
-// OfVersion returns what a server of a minor release says of every request in a deprecated version of a kind; "": it is
-// not deprecated.
+// ForVersion returns the warning that a server of the given minor release adds to every request for a deprecated
+// version of a kind, or "" if the version is not deprecated.
 func OfVersion(minor int, apiVersion, kind string) string {
 	for _, v := range versions {
 		if v.apiVersion != apiVersion || v.kinds != "" && !strings.Contains(" "+v.kinds+" ", " "+kind+" ") ||

@@ -16,14 +16,14 @@ import (
 	"ksim/sim/api"
 )
 
-// The first minors that warn of pods and templates, and of what else in them.
+// The first minor releases with each group of warnings about pods and pod templates.
 const (
 	firstPods  = 22
-	firstPorts = 29 // ports that are there twice, and other words for variables
-	firstNames = 31 // names of ports
+	firstPorts = 29 // warns about duplicate ports and rewords the duplicate env var warning
+	firstNames = 31 // warns about duplicate port names
 )
 
-// Of returns what an API server of a release says of an object that is created, or whose spec has changed.
+// ForObject returns the warnings that an API server of the given release sends when obj is created or its spec changes.
 func Of(release *api.Release, obj runtime.Object) []string {
 	minor := release.Minor
 	template := func(t *corev1.PodTemplateSpec, at ...string) []string {
@@ -55,7 +55,7 @@ func Of(release *api.Release, obj runtime.Object) []string {
 	return nil
 }
 
-// oldLabels are labels of nodes that have another name now (pkg/api/node/util.go).
+// deprecatedNodeLabels lists the node labels that have been renamed, with their warnings (pkg/api/node/util.go).
 var oldLabels = [...][2]string{
 	{"beta.kubernetes.io/arch", `deprecated since v1.14; use "kubernetes.io/arch" instead`},
 	{"beta.kubernetes.io/os", `deprecated since v1.14; use "kubernetes.io/os" instead`},
@@ -73,7 +73,7 @@ func oldLabel(key string) string {
 	return ""
 }
 
-// oldAnnotations are annotations of pods that fields have replaced.
+// deprecatedAnnotations lists the pod annotations that were replaced by fields, with their warnings.
 var oldAnnotations = [...][2]string{
 	{"scheduler.alpha.kubernetes.io/critical-pod",
 		`non-functional in v1.16+; use the "priorityClassName" field instead`},
@@ -125,7 +125,7 @@ func ofPod(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *field.P
 	return all
 }
 
-// sayer adds a warning about a field.
+// warnFunc adds a warning about a field.
 type sayer func(where *field.Path, format string, args ...any)
 
 func ofNodeAffinity(a *corev1.NodeAffinity, at *field.Path, say sayer) {
@@ -148,7 +148,7 @@ func ofNodeAffinity(a *corev1.NodeAffinity, at *field.Path, say sayer) {
 	}
 }
 
-// ofSeccomp looks at the annotations that were seccomp profiles before there was a field for them.
+// warnSeccomp warns about the seccomp annotations that the seccompProfile field replaced.
 func ofSeccomp(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, annotations *field.Path, say sayer) {
 	words := `non-functional in v1.27+; use the "seccompProfile" field instead`
 	if minor < 27 {
@@ -199,7 +199,7 @@ func ofContainer(minor int, c *corev1.Container, at *field.Path, say sayer) {
 	}
 }
 
-// ofPorts looks for ports of a pod that contradict each other.
+// warnPorts warns about conflicting container ports within a pod.
 func ofPorts(minor int, spec *corev1.PodSpec, at *field.Path, say sayer) {
 	type block struct {
 		port corev1.ContainerPort

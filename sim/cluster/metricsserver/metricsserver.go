@@ -1,5 +1,5 @@
-// Package metricsserver is the program in the image metrics-server: it reads the counters of all kubelets, and serves
-// what pods and nodes use to kubectl top and to autoscalers.
+// Package metricsserver simulates the metrics-server image. It scrapes all kubelets and serves the resource usage of
+// pods and nodes to kubectl top and to autoscalers.
 package metricsserver
 
 import (
@@ -21,17 +21,18 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models metrics-server (kubernetes-sigs/metrics-server pkg/server, pkg/scraper, pkg/storage, v0.8): it asks each
-// kubelet once in --metric-resolution, and reports the difference between the last two readings. Leaves out: its other
-// flags, its own permissions, and the check of the kubelets' certificates, which fails on a real kubeadm cluster
+// Models metrics-server (kubernetes-sigs/metrics-server pkg/server, pkg/scraper, pkg/storage, v0.8): it scrapes each
+// kubelet once per --metric-resolution and reports the difference between the last two readings. Leaves out: its other
+// flags, its own RBAC permissions, and the verification of kubelet certificates, which fails on a real kubeadm cluster
 // without --kubelet-insecure-tls.
 
 const (
-	// DefaultResolution is that of --metric-resolution.
+	// DefaultResolution is the default of --metric-resolution.
 	DefaultResolution = time.Minute
-	// scrapeTimeout is the default of --kubelet-request-timeout; the resolution cannot be shorter.
+	// scrapeTimeout is the default of --kubelet-request-timeout. It is also the minimum resolution.
 	scrapeTimeout = 10 * time.Second
-	// freshWindow is how long a container must have run for its start to count as a first reading.
+	// minFreshContainerAge is how long a new container must have run before its start time can serve as its first
+	// reading.
 	freshWindow = 10 * time.Second
 )
 
@@ -42,11 +43,11 @@ type Server struct {
 	kubelets   *hardware.Transport
 	nodes      *controlplane.Informer[*corev1.Node]
 	resolution time.Duration
-	last       map[string]*metrics.Readings // by node
-	measured   map[api.Key]*metrics.Metrics // of pods; those of nodes have no namespace
+	last       map[string]*metrics.Readings // the previous scrape's readings, by node name
+	measured   map[api.Key]*metrics.Metrics // current metrics of pods and nodes; node keys have no namespace
 }
 
-// Start runs a metrics server in a process.
+// Start starts a metrics server in process p.
 func Start(p *hardware.Process, client api.Client, resolution time.Duration) *Server {
 	s := &Server{process: p, client: client, resolution: max(resolution, scrapeTimeout),
 		kubelets: hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: scrapeTimeout}),
@@ -56,7 +57,7 @@ func Start(p *hardware.Process, client api.Client, resolution time.Duration) *Se
 	return s
 }
 
-// scrape asks all kubelets, and stores their readings when the last one has answered or timed out.
+// scrape queries all kubelets and stores their readings once the last one has responded or timed out.
 func (s *Server) scrape() {
 	s.process.Scope().After(s.resolution, "scrape", s.scrape)
 	batch, open := map[string]*metrics.Readings{}, 0
@@ -82,7 +83,7 @@ func (s *Server) scrape() {
 	}
 }
 
-// store replaces all metrics. A node that did not answer has none, and neither have its pods.
+// store replaces all metrics with those of a new scrape. A node that did not respond, and its pods, get no metrics.
 func (s *Server) store(batch map[string]*metrics.Readings) {
 	s.measured = map[api.Key]*metrics.Metrics{}
 	for _, node := range s.nodes.List() {
@@ -102,7 +103,7 @@ func (s *Server) store(batch map[string]*metrics.Readings) {
 	s.last = batch
 }
 
-// storePods stores the metrics of the pods of a node whose containers all have two readings.
+// storePods stores the metrics of each pod on a node whose containers all have two readings.
 func (s *Server) storePods(before, now *metrics.Readings) {
 	run := func(r metrics.Reading) metrics.Reading {
 		r.CPU, r.Memory = 0, 0
@@ -144,7 +145,7 @@ func usage(first, second metrics.Reading, window time.Duration) corev1.ResourceL
 		corev1.ResourceMemory: *resource.NewQuantity(second.Memory, resource.BinarySI)}
 }
 
-// Answer answers a request of the metrics API.
+// Serve handles a request to the metrics API.
 func (s *Server) Answer(call *hardware.Call, q metrics.Query) {
 	s.process.Go("request", func(p *sim.Proc) {
 		answer, err := s.find(p, q)
@@ -152,12 +153,12 @@ func (s *Server) Answer(call *hardware.Call, q metrics.Query) {
 			call.Fail(err)
 			return
 		}
-		body, _ := json.Marshal(answer) // cannot fail: texts, times and quantities
+		body, _ := json.Marshal(answer) // cannot fail: metrics contain only strings, times and quantities
 		call.Reply(&api.Response{Status: 200, Body: string(body) + "\n"})
 	})
 }
 
-// find returns the metrics that a query asks for. Labels come from the API, as they come from informers upstream.
+// find returns the metrics selected by a query. Labels are read from the API server, where upstream uses informers.
 func (s *Server) find(p *sim.Proc, q metrics.Query) (any, error) {
 	r := &api.Request{Verb: q.Verb(), Namespace: q.Namespace, Name: q.Name, ResourceVersion: "0",
 		Resource: map[string]*api.Resource{"pods": api.Pods, "nodes": api.Nodes}[q.Resource]}

@@ -8,32 +8,32 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// BinDir is where an installation from binaries puts them.
+// BinDir is the directory for manually installed binaries.
 const BinDir = program.LocalBin
 
-// UsrBin is where packages put them.
+// UsrBin is the directory for binaries installed by packages.
 const UsrBin = "/usr/bin/"
 
-// Binary is an executable file of a release of Kubernetes, or of etcd.
+// Binary is an executable file of a specific Kubernetes or etcd release.
 type Binary struct {
-	Name    string // kube-apiserver
+	Name    string // program name, such as kube-apiserver
 	Release *api.Release
-	Etcd    string // the version of etcd's programs: 3.6.8; "" for those of Kubernetes
+	Etcd    string // version of an etcd program, such as 3.6.8; "" for Kubernetes programs
 }
 
-// Packaged is a program that a package has brought: its release is that of the package now.
+// Packaged is an executable installed by a package. Its release is that of the currently installed package.
 type Packaged struct{ Name string }
 
-// Size returns about the length in bytes.
+// Size returns the approximate file size in bytes.
 func (Packaged) Size() int64 { return 80_000_000 }
 
-// Size returns about the length in bytes: kube-apiserver's is 80 MB.
+// Size returns the approximate file size in bytes, based on kube-apiserver's 80 MB.
 func (b *Binary) Size() int64 { return 80_000_000 }
 
-// Program returns the name.
+// Program returns the program's name.
 func (b *Binary) Program() string { return b.Name }
 
-// Version is what it says of itself when asked with --version.
+// Version returns the program's --version output.
 func (b *Binary) Version() string {
 	switch {
 	case b.Name == "etcd":
@@ -44,13 +44,13 @@ func (b *Binary) Version() string {
 	return "Kubernetes " + b.Release.Version()
 }
 
-// Components are the programs of a release that can be had one by one.
+// Components returns the programs of a release that can be downloaded individually.
 func Components() []string {
 	return []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet", "kubectl",
 		"kubeadm"}
 }
 
-// EtcdMinors are the minor versions of etcd that releases of Kubernetes come with, and so all that are known.
+// EtcdMinors returns the etcd minor versions that ksim knows: those bundled with a supported Kubernetes release.
 func EtcdMinors() []string {
 	var minors []string
 	for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
@@ -62,22 +62,22 @@ func EtcdMinors() []string {
 	return minors
 }
 
-// BinaryAt returns the executable at a path of a machine, nil if there is none, or none that may be executed.
+// BinaryAt returns the binary at a path on a machine, or nil if it is missing or not executable.
 func BinaryAt(m *hardware.Machine, path string) *Binary {
-	content, _ := m.Disk().Read(path) // none is nil
+	content, _ := m.Disk().Read(path) // a missing file yields nil content
 	if b, ok := content.(*Binary); ok && m.Disk().Executable(path) {
 		return b
 	}
 	return nil
 }
 
-// Unpack puts a package's program into its place.
+// Unpack writes a packaged executable to the given path.
 func Unpack(m *hardware.Machine, path string) {
-	_ = m.Disk().WriteSync(path, Packaged{path[strings.LastIndex(path, "/")+1:]}) // a full disk has refused before
+	_ = m.Disk().WriteSync(path, Packaged{path[strings.LastIndex(path, "/")+1:]}) // a full disk would have failed an earlier write
 	m.Disk().SetExecutable(path, true)
 }
 
-// InstallBinaries puts the programs of a control plane where unit files look for them.
+// InstallBinaries writes the named control plane binaries to BinDir, where their unit files expect them.
 func InstallBinaries(m *hardware.Machine, r *api.Release, names ...string) {
 	for _, name := range names {
 		b := &Binary{Name: name, Release: r}

@@ -1,8 +1,8 @@
-// Package packages is what is installed on a machine: the packages that the kubelet, kubeadm and kubectl come from, and
-// the binaries that somebody has put there by hand.
+// Package packages tracks the software installed on a machine: the kubelet, kubeadm and kubectl packages, and manually
+// installed binaries.
 //
-// It models dpkg's database and the programs of releases as files of the machine. What always holds: a program that
-// starts is of the version that its file, or the database, has at that moment; one that runs stays what it was.
+// It models the dpkg database and the executables of each release as files on the machine. A program starts with the
+// version that its file or the database has at that moment, and keeps that version while it runs.
 //
-// apt and kubeadm change it, services look at it when they start. Start reading at Release.
+// apt and kubeadm modify this state, and services read it when they start. Start reading at Release.
 package packages

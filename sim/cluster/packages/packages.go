@@ -9,19 +9,19 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models dpkg's database (dpkg 1.22, /var/lib/dpkg/status) of the packages that Kubernetes is installed from.
-// Leaves out: all other packages, dependencies, configuration files.
+// Models the dpkg database (dpkg 1.22, /var/lib/dpkg/status) for the Kubernetes packages. Leaves out: all other
+// packages, dependencies and configuration files.
 
-// StatusFile is the database.
+// StatusFile is the path of the dpkg database.
 const StatusFile = "/var/lib/dpkg/status"
 
 // Package is an installed package.
 type Package struct {
-	Name, Version string // 1.36.0-1.1
-	Held          bool   // apt-mark hold
+	Name, Version string // versions have the form 1.36.0-1.1
+	Held          bool   // the package is pinned with apt-mark hold
 }
 
-// Names are the packages that the repositories have.
+// Names returns the names of the packages in the Kubernetes repositories.
 func Names() []string { return []string{"kubeadm", "kubectl", "kubelet"} }
 
 func database(list []Package) hardware.Content {
@@ -39,7 +39,7 @@ func database(list []Package) hardware.Content {
 	}}
 }
 
-// Installed returns what a machine's database lists.
+// Installed returns the packages listed in a machine's dpkg database.
 func Installed(m *hardware.Machine) []Package {
 	content, err := m.Disk().Read(StatusFile)
 	if err != nil {
@@ -50,9 +50,9 @@ func Installed(m *hardware.Machine) []Package {
 			return slices.Clone(list)
 		}
 	}
-	data, _ := m.Disk().ReadFile(StatusFile) // it was there just now
+	data, _ := m.Disk().ReadFile(StatusFile) // cannot fail: the file was just read
 	var list []Package
-	for _, line := range strings.Split(string(data), "\n") { // somebody has edited it
+	for _, line := range strings.Split(string(data), "\n") { // the file was edited by hand, so parse its text
 		field, value, _ := strings.Cut(line, ": ")
 		switch {
 		case field == "Package":
@@ -67,13 +67,13 @@ func Installed(m *hardware.Machine) []Package {
 	return list
 }
 
-// Store writes a machine's database, as safely as dpkg does. Errors: hardware.ErrNoSpace.
+// Store durably writes a machine's dpkg database. It returns hardware.ErrNoSpace if the disk is full.
 func Store(m *hardware.Machine, list []Package) error {
 	return m.Disk().WriteSync(StatusFile, database(slices.Clone(list)))
 }
 
-// Release returns the release of a program that is typed or started by name: of a binary that somebody has put into
-// BinDir, else of the installed package; nil if there is neither.
+// Release returns the release of the named program on a machine. A binary in BinDir takes precedence over the installed
+// package. It returns nil if neither exists.
 func Release(m *hardware.Machine, name string) *api.Release {
 	if b := BinaryAt(m, BinDir+name); b != nil && b.Name == name {
 		return b.Release
@@ -90,8 +90,8 @@ func Release(m *hardware.Machine, name string) *api.Release {
 	return nil
 }
 
-// KubeletConfig is what kubeadm writes to /var/lib/kubelet/config.yaml: the fields that it sets on purpose
-// (cmd/kubeadm/app/componentconfigs/kubelet.go, v1.36), without the zero values that real files have besides.
+// KubeletConfig is the /var/lib/kubelet/config.yaml that kubeadm writes. It has the fields that kubeadm sets explicitly
+// (cmd/kubeadm/app/componentconfigs/kubelet.go, v1.36) and omits the zero values found in real files.
 const KubeletConfig = `apiVersion: kubelet.config.k8s.io/v1beta1
 authentication:
   anonymous:

@@ -11,34 +11,34 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the package repositories of Kubernetes (kubernetes.io/blog/2023/08/15/pkgs-k8s-io-introduction) and apt's
-// lists of them (sources.list(5)): pkgs.k8s.io has one for each minor release from v1.24 on; apt.kubernetes.io had all
-// releases until September 2023. Leaves out: that apt.kubernetes.io was shut down in 2024, Ubuntu's own repositories,
-// sources in the deb822 format, and which patch releases exist: any of them can be installed by its number.
+// Models the Kubernetes package repositories (kubernetes.io/blog/2023/08/15/pkgs-k8s-io-introduction) and apt's source
+// lists (sources.list(5)): pkgs.k8s.io has one repository per minor release since v1.24, and apt.kubernetes.io had all
+// releases until September 2023. Leaves out: the shutdown of apt.kubernetes.io in 2024, Ubuntu's own repositories,
+// sources in the deb822 format, and which patch releases exist: any patch can be installed by its number.
 
-// The files of apt.
+// Paths of apt's source list, keyring and package lists.
 const (
 	SourceFile = "/etc/apt/sources.list.d/kubernetes.list"
 	KeyFile    = "/etc/apt/keyrings/kubernetes-apt-keyring.gpg"
 	ListDir    = "/var/lib/apt/lists/"
 )
 
-// Key is the public key that all repositories of pkgs.k8s.io are signed with. Its text only says so.
+// Key is a placeholder for the public key that signs all pkgs.k8s.io repositories.
 const Key = "-----BEGIN PGP PUBLIC KEY BLOCK-----\nisv:kubernetes OBS Project\n-----END PGP PUBLIC KEY BLOCK-----\n"
 
-// Repository is one of pkgs.k8s.io, by its minor release, or Legacy.
+// Repository is a pkgs.k8s.io repository, identified by its minor release, or Legacy.
 type Repository int
 
-// Legacy is apt.kubernetes.io.
+// Legacy is the old apt.kubernetes.io repository.
 const Legacy Repository = 0
 
-// firstSeparate is the oldest minor release that pkgs.k8s.io has.
+// firstPerMinorRepo is the oldest minor release available on pkgs.k8s.io.
 const firstSeparate = 24
 
-// lastLegacy has the last patch releases that apt.kubernetes.io got before it was frozen.
+// lastLegacyPatch maps minor releases to the last patch published on apt.kubernetes.io before it was frozen.
 var lastLegacy = map[int]int{25: 14, 26: 9, 27: 6, 28: 2}
 
-// RepositoryOf returns the repository that a release was installed from in its time.
+// RepositoryOf returns the repository from which a release was installed when it was current.
 func RepositoryOf(r *api.Release) Repository {
 	if r.Minor < 28 && Legacy.has(r) {
 		return Legacy
@@ -54,7 +54,7 @@ func (p Repository) has(r *api.Release) bool {
 	return r.Minor <= firstSeparate || frozen && r.Patch <= last
 }
 
-// Exists reports whether the server has the repository.
+// Exists reports whether the repository exists on the package server.
 func (p Repository) Exists() bool { return p == Legacy || p >= firstSeparate && p <= api.NewestMinor }
 
 // URL returns the address of the repository.
@@ -65,7 +65,7 @@ func (p Repository) URL() string {
 	return fmt.Sprintf("https://pkgs.k8s.io/core:/stable:/v1.%d/deb", p)
 }
 
-// Suite returns the name of the distribution in the repository; those of pkgs.k8s.io have none.
+// Suite returns the repository's apt suite. The pkgs.k8s.io repositories have none.
 func (p Repository) Suite() string {
 	if p == Legacy {
 		return "kubernetes-xenial"
@@ -73,7 +73,7 @@ func (p Repository) Suite() string {
 	return ""
 }
 
-// ListFile returns the file in which apt-get update keeps the repository's list of packages.
+// ListFile returns the file in which apt-get update stores the repository's package list.
 func (p Repository) ListFile() string {
 	return ListDir + strings.ReplaceAll(strings.TrimPrefix(p.URL(), "https://"), "/", "_") + "_Packages"
 }
@@ -99,7 +99,7 @@ func (p Repository) version(r *api.Release) string {
 	return strings.TrimPrefix(r.Version(), "v") + revision
 }
 
-// Versions returns the versions that the repository lists, the newest first.
+// Versions returns the package versions that the repository lists, newest first.
 func (p Repository) Versions() []string {
 	var list []string
 	for minor := api.NewestMinor; minor >= api.OldestMinor; minor-- {
@@ -112,8 +112,8 @@ func (p Repository) Versions() []string {
 	return list
 }
 
-// Find returns the version in the repository that a request names: 1.36.0-1.1, 1.36.0-*, 1.36.0*, 1.36.*. As with
-// apt, a version without its revision, such as 1.36.0, matches nothing.
+// Find returns the version in the repository that matches a pattern such as 1.36.0-1.1, 1.36.0-*, 1.36.0* or 1.36.*. As
+// with apt, a version without a revision, such as 1.36.0, matches nothing.
 func (p Repository) Find(request string) (version string, ok bool) {
 	versions := p.Versions()
 	number, _, _ := strings.Cut(strings.TrimSuffix(request, "*"), "-")
@@ -121,22 +121,22 @@ func (p Repository) Find(request string) (version string, ok bool) {
 		versions = []string{p.version(r)}
 	}
 	for _, version := range versions {
-		if matches, _ := path.Match(request, version); matches { // a bad pattern matches nothing
+		if matches, _ := path.Match(request, version); matches { // a malformed pattern matches nothing
 			return version, true
 		}
 	}
 	return "", false
 }
 
-// Source is a line in one of a machine's lists of sources.
+// Source is a deb line in one of a machine's apt source lists.
 type Source struct {
 	Repository
-	Address  string // as it is written
-	Known    bool   // it is a repository of Kubernetes
-	SignedBy string // the file of its key; "": none is named
+	Address  string // the repository URL as written in the file
+	Known    bool   // the URL is that of a Kubernetes repository
+	SignedBy string // path of the signing key, or "" if none is given
 }
 
-// Sources returns the repositories that a machine's files name.
+// Sources returns the repositories in a machine's apt source lists.
 func Sources(m *hardware.Machine) []Source {
 	deb := regexp.MustCompile(`(?m)^\s*deb\s+(?:\[(?:[^\]]*signed-by=([^\s\]]+))?[^\]]*\]\s+)?(\S+)`)
 	separate := regexp.MustCompile(`^https://pkgs\.k8s\.io/core:/stable:/v1\.([1-9]\d?)/deb$`)
@@ -145,7 +145,7 @@ func Sources(m *hardware.Machine) []Source {
 		if path.Ext(file) != ".list" {
 			continue
 		}
-		text, _ := m.Disk().ReadFile(file) // a missing file names nothing
+		text, _ := m.Disk().ReadFile(file) // a missing file lists no sources
 		for _, line := range deb.FindAllStringSubmatch(string(text), -1) {
 			s := Source{Address: strings.TrimSuffix(line[2], "/"), SignedBy: line[1]}
 			s.Known = strings.HasSuffix(s.Address, "//apt.kubernetes.io")
@@ -159,8 +159,7 @@ func Sources(m *hardware.Machine) []Source {
 	return list
 }
 
-// Available returns the repositories that apt can install from: those among the sources whose lists it has fetched. The
-// one with the newest packages comes first.
+// Available returns the configured repositories whose package lists apt has fetched, newest first.
 func Available(m *hardware.Machine) []Repository {
 	var list []Repository
 	for _, s := range Sources(m) {
@@ -173,7 +172,7 @@ func Available(m *hardware.Machine) []Repository {
 	return slices.Compact(list)
 }
 
-// Install gives a new machine the repository of a release, and enters packages from there in its database.
+// Install configures a new machine with a release's repository and records the named packages as installed from it.
 func Install(m *hardware.Machine, r *api.Release, names ...string) {
 	from := RepositoryOf(r)
 	list := make([]Package, 0, len(names))

@@ -1,9 +1,8 @@
-// Package pki is the public-key infrastructure that kubeadm makes: which certificates there are, in which files of a
-// control plane, signed by which of three authorities, and until when.
+// Package pki models the public key infrastructure that kubeadm creates: the certificates of a control plane, their
+// files, which of the three CAs signs each one, and when they expire.
 //
-// There is no cryptography in it: a certificate says whose it is and who signed it, and whoever checks one compares
-// names. What always holds: two authorities that were made one after the other have different names, so that what one
-// has signed is nothing to who trusts the other.
+// It uses no cryptography: a certificate names its subject and issuer, and verification compares names. A regenerated
+// CA always gets a different name, so clients that trust one CA reject certificates signed by the other.
 //
 // Start reading at Certificates.
 package pki

@@ -10,28 +10,29 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the certificates of kubeadm (cmd/kubeadm/app/phases/certs/certlist.go, v1.13 to v1.36): files, names, who
-// signs what, their terms. Leaves out: keys, names and addresses in certificates, organisations.
+// Models kubeadm's certificates (cmd/kubeadm/app/phases/certs/certlist.go, v1.13 to v1.36): files, names, issuers and
+// validity periods. Leaves out: keys, subject alternative names and organizations.
 
-// Dir is where they lie.
+// Dir is the directory that holds kubeadm's certificates.
 const Dir = "/etc/kubernetes/pki/"
 
-// Terms of certificates (constants.go CACertificateValidityPeriod, CertificateValidityPeriod, v1.36).
+// Default validity periods of CA and leaf certificates (constants.go CACertificateValidityPeriod,
+// CertificateValidityPeriod, v1.36).
 const (
 	AuthorityTerm = 10 * 365 * 24 * time.Hour
 	Term          = 365 * 24 * time.Hour
 )
 
-// Terms are how long new certificates are good; zero: as long as kubeadm makes them by itself.
+// Validity holds the validity periods of new leaf and CA certificates. Zero means kubeadm's default.
 type Terms struct{ Certificate, Authority time.Duration }
 
-// Certificate is one that kubeadm makes, by the name that its commands have for it.
+// Certificate describes one of the certificates that kubeadm creates.
 type Certificate struct {
-	Name     string // etcd-server
-	LongName string // certificate for serving etcd
-	File     string // below Dir, without its suffix: etcd/server
-	Signer   string // the file of who signs it; "": it is an authority
-	Subject  string // "": the machine
+	Name     string // name used in kubeadm commands, such as etcd-server
+	LongName string // description, such as "certificate for serving etcd"
+	File     string // path relative to Dir without the extension, such as etcd/server
+	Signer   string // File of the signing CA; "" if this certificate is a CA
+	Subject  string // "" means the machine's name
 }
 
 var certificates = [...]Certificate{
@@ -52,11 +53,11 @@ var certificates = [...]Certificate{
 		"kube-apiserver-etcd-client"},
 }
 
-// EtcdAuthority is who signs for the etcd of a cluster as it was first made.
+// EtcdAuthority is the subject name of a cluster's original etcd CA.
 const EtcdAuthority = "etcd-ca"
 
-// Certificates lists all certificates of a control plane in the order in which kubeadm makes them; without those of
-// etcd where that is external.
+// Certificates lists a control plane's certificates in the order in which kubeadm creates them. It includes the etcd
+// certificates only if etcd is true.
 func Certificates(etcd bool) []Certificate {
 	list := slices.Clone(certificates[:])
 	if !etcd {
@@ -65,10 +66,11 @@ func Certificates(etcd bool) []Certificate {
 	return list
 }
 
-// Authority reports whether the certificate signs others.
+// IsCA reports whether the certificate is a certificate authority.
 func (c *Certificate) Authority() bool { return c.Signer == "" }
 
-// Read returns the certificate as it lies on a machine. Errors: hardware.ErrNotExist, hardware.ErrNoCertificate.
+// Read reads the certificate from a machine's disk. It returns hardware.ErrNotExist or hardware.ErrNoCertificate on
+// failure.
 func (c *Certificate) Read(m *hardware.Machine) (hardware.Certificate, error) { return read(m, c.File) }
 
 func read(m *hardware.Machine, file string) (hardware.Certificate, error) {
@@ -79,9 +81,9 @@ func read(m *hardware.Machine, file string) (hardware.Certificate, error) {
 	return hardware.ParseCertificate(text)
 }
 
-// Make writes the certificate and its key, signed by the authority whose files lie on the machine. A serial number
-// tells an authority from others of its name; that of a cluster as it was first made has none. Errors: the authority's
-// files, hardware.ErrNoSpace.
+// Create writes the certificate and its key, signed by the CA on the machine. For a CA, serial distinguishes it from
+// earlier CAs of the same name; a cluster's original CAs have none. It fails if the CA's files cannot be read or the
+// disk is full.
 func (c *Certificate) Make(m *hardware.Machine, serial string, terms Terms) error {
 	subject := c.Subject
 	switch {
@@ -100,16 +102,17 @@ func (c *Certificate) Make(m *hardware.Machine, serial string, terms Terms) erro
 	return terms.issue(m, Dir+c.File, subject, signer)
 }
 
-// Issue writes a certificate and its key to path.crt and path.key; its term begins now. Errors: hardware.ErrNoSpace.
+// Issue writes a certificate and its key to path.crt and path.key, valid from now. It returns hardware.ErrNoSpace if
+// the disk is full.
 func Issue(m *hardware.Machine, path, subject, issuer string) error {
 	return Terms{}.issue(m, path, subject, authorityNow(m, issuer))
 }
 
-// Backdate is how long before its creation an authority is valid, for clocks that are a little behind (constants.go
-// CertificateBackdate, v1.36). The certificates that it signs have the same beginning (util/pkiutil NewSignedCert).
+// Backdate is how long before its creation a CA becomes valid, to tolerate clock skew (constants.go
+// CertificateBackdate, v1.36). The certificates it signs have the same NotBefore (util/pkiutil NewSignedCert).
 const Backdate = 5 * time.Minute
 
-// authorityNow returns the name and the beginning of an authority that is made now.
+// newCA returns the subject and NotBefore of a CA that is created now.
 func authorityNow(m *hardware.Machine, name string) hardware.Certificate {
 	return hardware.Certificate{Subject: name, NotBefore: m.Clock().Now().Add(-Backdate)}
 }
@@ -127,10 +130,11 @@ func (t Terms) issue(m *hardware.Machine, path, subject string, signer hardware.
 	return m.Disk().Write(path+".key", hardware.Bytes(hardware.PrivateKey(subject)))
 }
 
-// AccountKeys are the files of the key that signs service accounts' tokens.
+// serviceAccountKeyFiles names the files of the key pair that signs service account tokens.
 var accountKeys = [...]string{"sa.key", "sa.pub"}
 
-// MakeAccountKeys writes the key that signs the tokens of service accounts. Errors: hardware.ErrNoSpace.
+// WriteServiceAccountKeys writes the key pair that signs service account tokens. It returns hardware.ErrNoSpace if the
+// disk is full.
 func MakeAccountKeys(m *hardware.Machine) error {
 	for _, name := range accountKeys {
 		if err := m.Disk().Write(Dir+name, hardware.Bytes(hardware.PrivateKey("service-accounts"))); err != nil {
@@ -140,8 +144,8 @@ func MakeAccountKeys(m *hardware.Machine) error {
 	return nil
 }
 
-// Client returns a certificate for a user of the API, signed by the authority on the machine, for a kubeconfig file.
-// Errors: the authority's files.
+// ClientIdentity returns a client certificate for a user's kubeconfig, signed by the CA on the machine. It fails if the
+// CA's files cannot be read.
 func Client(m *hardware.Machine, user string, terms Terms) (controlplane.Identity, error) {
 	signer, err := read(m, "ca")
 	if err != nil {

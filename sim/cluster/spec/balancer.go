@@ -5,62 +5,62 @@ import (
 	"time"
 )
 
-// Kind says how clients find an API server.
+// BalancerKind is the type of load balancer through which clients reach the API servers.
 type Kind string
 
 // The kinds of load balancers.
 const (
-	HAProxy    Kind = "haproxy"    // haproxy; several share an address by keepalived, which does not check haproxy
-	KubeVIP    Kind = "kube-vip"   // the control plane node that holds a Lease has the address
-	Keepalived Kind = "keepalived" // haproxy and keepalived, with a script that checks haproxy
-	PerNode    Kind = "per-node"   // each node has a proxy of its own
-	DNS        Kind = "dns"        // one name has the addresses of all API servers
+	HAProxy    Kind = "haproxy"    // HAProxy; several instances share a virtual IP through keepalived, without a check script
+	KubeVIP    Kind = "kube-vip"   // the control plane node that holds a Lease owns the virtual IP
+	Keepalived Kind = "keepalived" // HAProxy and keepalived, with a script that checks HAProxy
+	PerNode    Kind = "per-node"   // each node runs its own local proxy
+	DNS        Kind = "dns"        // one DNS name resolves to all API servers
 	AWS        Kind = "aws"
 	Azure      Kind = "azure"
 	GCP        Kind = "gcp"
 )
 
-// Cloud reports whether it is a cloud's load balancer, which is no machine and never fails.
+// IsCloud reports whether k is a cloud load balancer, which has no machine and never fails.
 func (k Kind) Cloud() bool { return k == AWS || k == Azure || k == GCP }
 
-// Hairpin says what a control plane node gets when it calls a cloud's load balancer.
+// Hairpin is how a cloud load balancer treats a connection from one of its own control plane backends.
 type Hairpin string
 
-// The hairpins. With any other, the node is a client like all others.
+// Hairpin modes. With any other value, a control plane node is treated like any other client.
 const (
-	HairpinFails  Hairpin = "fails"  // no answer, if the connection comes back to the node
-	HairpinItself Hairpin = "itself" // always its own API server
+	HairpinFails  Hairpin = "fails"  // the connection hangs if it is routed back to the same node
+	HairpinItself Hairpin = "itself" // the connection always goes to the node's own API server
 )
 
-// Placement says which machines run the load balancer.
+// Placement selects the machines that run the load balancer.
 type Placement string
 
-// The placements. They apply to HAProxy, Keepalived and KubeVIP; other kinds have none.
+// Load balancer placements. They apply only to HAProxy, Keepalived and KubeVIP.
 const (
-	OnMachines      Placement = "machines" // lb-1 and lb-2
+	OnMachines      Placement = "machines" // dedicated machines named lb-1, lb-2 and so on
 	OnControlPlanes Placement = "control-planes"
 )
 
-// LoadBalancer stands between the clients and the API servers.
+// LoadBalancer describes the load balancer in front of the API servers.
 type LoadBalancer struct {
 	Kind        Kind
 	On          Placement
-	Script      Script // of Keepalived
-	Lease       Lease  // of KubeVIP
-	Balance     bool   // kube-vip spreads the connections over all API servers
-	Check       string // /healthz | /readyz | /livez | tcp
+	Script      Script // the check script, for kind Keepalived
+	Lease       Lease  // leader election timing, for kind KubeVIP
+	Balance     bool   // kube-vip spreads connections across all API servers
+	Check       string // health check: /healthz, /readyz, /livez or tcp
 	Inter       time.Duration
 	Fall, Rise  int
-	Timeout     time.Duration // of idle connections, client and server
-	Count       int           // of machines, with OnMachines; 0 is 1
-	NoPreempt   bool          // the address stays where it is when the first machine returns
-	AdvertInt   time.Duration // between keepalived's VRRP advertisements; 0: one second
-	Priority    int           // keepalived's priority on the first machine; 0: see FirstPriority
-	Zones       []string      // of these machines, in turn; none: they stand in no zone
-	Proxy       string        // the program on each node, with PerNode: nginx | haproxy | k3s-agent
-	FailTimeout time.Duration // how long nginx skips a server after a failed connection; 0: its default
-	TTL         time.Duration // of the record, with DNS
-	Hairpin     Hairpin       // of a cloud
+	Timeout     time.Duration // idle timeout of client and server connections
+	Count       int           // number of machines with OnMachines; 0 means 1
+	NoPreempt   bool          // the virtual IP does not move back when the first machine recovers
+	AdvertInt   time.Duration // interval between keepalived's VRRP advertisements; 0 means 1s
+	Priority    int           // keepalived's priority on the first machine; 0 selects the default of FirstPriority
+	Zones       []string      // zones assigned round-robin to the load balancer machines; empty means no zone
+	Proxy       string        // the local proxy for kind PerNode: nginx, haproxy or k3s-agent
+	FailTimeout time.Duration // how long nginx skips a server after a failed connection; 0 means nginx's default
+	TTL         time.Duration // TTL of the DNS record, for kind DNS
+	Hairpin     Hairpin       // hairpin mode of a cloud load balancer
 }
 
 // FirstPriority returns keepalived's priority on the first machine, which is the highest. The default is 100, or 101
@@ -75,22 +75,23 @@ func (lb *LoadBalancer) FirstPriority() int {
 	return 100
 }
 
-// Script says how keepalived runs its check script, in the words of vrrp_script.
+// Script holds the vrrp_script settings of keepalived's check script.
 type Script struct {
 	Interval           time.Duration
 	Fall, Rise, Weight int
 }
 
-// Lease has the times of kube-vip's leader election.
+// Lease holds the timing of kube-vip's leader election.
 type Lease struct{ Duration, RenewDeadline, RetryPeriod time.Duration }
 
 // APIPort is the port of the API servers.
 const APIPort = 6443
 
-// besidePort is the port of a haproxy beside an API server, which has APIPort on all addresses. chosen: the usual one.
+// colocatedProxyPort is the port of an HAProxy that shares a machine with an API server, which already uses APIPort on
+// all addresses. 8443 is the conventional choice.
 const besidePort = 8443
 
-// Balancer returns the kind of the cluster's load balancer, "" if it has none.
+// Balancer returns the kind of the cluster's load balancer, or "" if it has none.
 func (c *Cluster) Balancer() Kind {
 	if c.LoadBalancer == nil {
 		return ""
@@ -98,7 +99,7 @@ func (c *Cluster) Balancer() Kind {
 	return c.LoadBalancer.Kind
 }
 
-// balancerMachines returns the machines that are there only for the load balancer.
+// balancerMachines returns the dedicated load balancer machines.
 func (c *Cluster) balancerMachines() (all []Machine) {
 	lb := c.LoadBalancer
 	if lb == nil || lb.On != OnMachines {
@@ -114,12 +115,12 @@ func (c *Cluster) balancerMachines() (all []Machine) {
 	return all
 }
 
-// Shared reports whether the address SharedName moves between machines.
+// HasVirtualIP reports whether the address SharedName can move between machines.
 func (c *Cluster) Shared() bool {
 	return c.LoadBalancer != nil && (c.LoadBalancer.On == OnControlPlanes || c.LoadBalancer.Count > 1)
 }
 
-// Holds reports whether a machine can be the one that has the address Server.
+// CanHoldEndpoint reports whether a machine can own the address returned by Server.
 func (c *Cluster) Holds(m Machine) bool {
 	if lb := c.LoadBalancer; lb != nil && lb.On == OnControlPlanes {
 		return m.Role == RoleControlPlane
@@ -127,8 +128,8 @@ func (c *Cluster) Holds(m Machine) bool {
 	return m.Role == RoleLoadBalancer
 }
 
-// Stretched reports whether the shared address moves between zones. That takes one subnet in all of them, because the
-// address moves by ARP. ksim's network is one subnet; that of most clouds is not.
+// VirtualIPSpansZones reports whether the virtual IP can move between zones. Because it moves by ARP, this requires one
+// subnet across the zones, which ksim's network has but most clouds do not.
 func (c *Cluster) Stretched() bool {
 	zones := map[string]bool{}
 	for _, m := range c.Machines() {
@@ -139,7 +140,7 @@ func (c *Cluster) Stretched() bool {
 	return len(zones) > 1
 }
 
-// Balancing returns the processes of the load balancer that run on a machine.
+// BalancerProcesses returns the names of the load balancer processes that run on a machine.
 func (c *Cluster) Balancing(m Machine) []string {
 	switch {
 	case c.hasLocalProxy(m):
@@ -154,13 +155,14 @@ func (c *Cluster) Balancing(m Machine) []string {
 	return []string{"haproxy"}
 }
 
-// hasLocalProxy reports whether a machine reaches the API through a proxy of its own. Control plane nodes need none.
+// hasLocalProxy reports whether a machine reaches the API through its own local proxy. Control plane nodes do not need
+// one.
 func (c *Cluster) hasLocalProxy(m Machine) bool {
 	return c.Balancer() == PerNode && (m.Role == RoleWorker || m.Role == RoleAdmin && c.AdminProxy)
 }
 
-// Server returns the name under which administrators reach the API: the load balancer, the address that several
-// machines share, or the first control plane node if there is no load balancer for them.
+// Server returns the host name at which administrators reach the API: the load balancer, the shared address, or the
+// first control plane node if no load balancer serves them.
 func (c *Cluster) Server() string {
 	switch {
 	case c.Shared(), c.Balancer() == DNS, c.Balancer().Cloud():
@@ -171,7 +173,7 @@ func (c *Cluster) Server() string {
 	return c.FirstControlPlane()
 }
 
-// Port returns the port of Server.
+// Port returns the port at which the host returned by Server serves the API.
 func (c *Cluster) Port() int {
 	if lb := c.LoadBalancer; lb != nil && lb.On == OnControlPlanes && lb.Kind != KubeVIP {
 		return besidePort
@@ -179,11 +181,11 @@ func (c *Cluster) Port() int {
 	return APIPort
 }
 
-// Endpoint returns Server with its port, which is kubeadm's controlPlaneEndpoint: lb-1:6443.
+// Endpoint returns the API's host and port, such as lb-1:6443. This is kubeadm's controlPlaneEndpoint.
 func (c *Cluster) Endpoint() string { return fmt.Sprintf("%s:%d", c.Server(), c.Port()) }
 
-// EndpointOf returns where the kubelet and kube-proxy of a machine reach the API. That is Endpoint, unless each node
-// has a proxy of its own; control plane nodes then ask their own API server.
+// EndpointOf returns the host and port at which a machine's kubelet and kube-proxy reach the API. This is Endpoint,
+// except with per-node proxies, where workers use their local proxy and control plane nodes their own API server.
 func (c *Cluster) EndpointOf(m Machine) string {
 	switch {
 	case c.hasLocalProxy(m):
@@ -194,6 +196,6 @@ func (c *Cluster) EndpointOf(m Machine) string {
 	return c.Endpoint()
 }
 
-// ProxyEndpoint returns what the ConfigMap of the add-on kube-proxy names. Where each node has a proxy of its own,
-// kubespray puts 127.0.0.1 there.
+// ProxyEndpoint returns the API endpoint in the kube-proxy add-on's ConfigMap. With per-node proxies it is 127.0.0.1,
+// as in kubespray.
 func (c *Cluster) ProxyEndpoint() string { return c.EndpointOf(Machine{Role: RoleWorker}) }

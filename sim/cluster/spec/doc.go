@@ -1,12 +1,11 @@
-// Package spec says what a cluster is made of before it exists: the part of a scenario that sim/cluster builds.
+// Package spec describes a cluster before it is built. It is the part of a scenario that sim/cluster turns into
+// machines.
 //
-// It models the choices an administrator makes: release, topology, machines and zones, load balancer, network, disks,
-// flags.
+// It covers the choices that an administrator makes: release, topology, machines and zones, load balancer, network,
+// disks and flags. It is plain data and runs nothing.
 //
-// It leaves out everything that runs.
+// The names, zones and roles of all machines follow from the spec alone, so scenario validation and the cluster builder
+// always agree on them.
 //
-// What always holds: names, zones and roles of all machines follow from the spec alone, so that whoever checks a
-// scenario and whoever builds the cluster agree on them.
-//
-// It is plain data. Start reading at Cluster, then Cluster.Machines.
+// Start reading at ClusterSpec, then ClusterSpec.Machines.
 package spec

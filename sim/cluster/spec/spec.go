@@ -8,97 +8,97 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Install says what runs the control plane.
+// Install is the method used to install and run the control plane.
 type Install string
 
-// The ways to install.
+// Installation methods.
 const (
-	Kubeadm Install = "kubeadm" // static pods under a kubelet; control-plane machines are Nodes
-	Systemd Install = "systemd" // every component is a service; control-plane machines run no kubelet
+	Kubeadm Install = "kubeadm" // static pods run by a kubelet; control plane machines are Nodes
+	Systemd Install = "systemd" // every component is a systemd service; control plane machines run no kubelet
 )
 
-// Topology says where etcd runs.
+// Topology describes where etcd runs relative to the control plane.
 type Topology string
 
-// The topologies.
+// Control plane topologies.
 const (
-	Single   Topology = "single"   // one control plane with its etcd
-	Stacked  Topology = "stacked"  // several, each with an etcd member
-	External Topology = "external" // etcd on machines of its own
+	Single   Topology = "single"   // one control plane node with a local etcd
+	Stacked  Topology = "stacked"  // several control plane nodes, each with an etcd member
+	External Topology = "external" // etcd runs on dedicated machines
 )
 
-// Cluster is a whole cluster, all defaults filled in.
+// ClusterSpec describes a whole cluster, with all defaults filled in.
 type Cluster struct {
-	Kubernetes    string // v1.36
+	Kubernetes    string // the Kubernetes release, such as v1.36
 	Install       Install
 	Topology      Topology
 	ControlPlanes int
-	Etcd          int              // machines of etcd; 0 unless external
-	Placed        map[Role][]Place // machines with names and zones of their own; others are cp-1, etcd-1...
+	Etcd          int              // number of etcd machines; 0 unless the topology is External
+	Placed        map[Role][]Place // custom machine names and zones by role; the defaults are cp-1, etcd-1 and so on
 	Workers       []Worker
 	Zones         []string
-	Addons        bool          // kube-proxy is the DaemonSet of kubeadm's add-ons and no service of the machines
-	AdminProxy    bool          // the administrator's machine has a kube-proxy and a way to the pods
-	Examiner      bool          // there is a machine, ExaminerName, from which the cluster is examined
-	LoadBalancer  *LoadBalancer // nil: none, clients talk to cp-1
+	Addons        bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
+	AdminProxy    bool          // the administrator's machine runs kube-proxy and can reach pods
+	Examiner      bool          // adds the hidden machine ExaminerName, from which the cluster's state is checked
+	LoadBalancer  *LoadBalancer // if nil, clients connect directly to the first control plane node
 	Network       Network
-	Fsync         time.Duration // the median
-	FsyncP99      time.Duration // 0: every fsync takes the same time
+	Fsync         time.Duration // median fsync latency
+	FsyncP99      time.Duration // 99th percentile of the fsync latency; 0 means that the latency is constant
 	Load          Load
-	Age           time.Duration     // how long before the machines are switched on the certificates were made
-	Flags         map[string][]Flag // by component, in the order of the file
-	StartLimit    int               // StartLimitBurst of the installed systemd units; 0: systemd's default
-	Restored      *Restored         // nil: a new cluster
+	Age           time.Duration     // age of the cluster's certificates when the machines power on
+	Flags         map[string][]Flag // extra flags by component, in scenario file order
+	StartLimit    int               // StartLimitBurst of the installed systemd units; 0 means systemd's default
+	Restored      *Restored         // state copied from another cluster; nil for a new cluster
 }
 
-// Restored is a cluster that existed elsewhere: what its etcd holds when the machines are switched on.
+// RestoredState is the state of an existing cluster, which is loaded into etcd before the machines power on.
 type Restored struct {
 	Keys []Key
-	UIDs map[types.UID]bool // of the objects in them
-	// Nodes are the statuses that say what each node has, and what of it pods can have, by its name.
+	UIDs map[types.UID]bool // the UIDs of the objects in Keys
+	// Nodes holds each node's status by name, for its capacity and allocatable resources.
 	Nodes map[string]*corev1.NodeStatus
-	// HostPaths are what pods mount of their nodes, and so is on every node.
+	// HostPaths lists the hostPath volumes that pods mount. They are created on every node.
 	HostPaths []*corev1.HostPathVolumeSource
 }
 
-// Key is a key of etcd and its value. It never changes.
+// KeyValue is an etcd key and its value. It must not be modified.
 type Key struct {
 	Name  string
 	Value []byte
 }
 
-// Place is a machine's name, and its zone if it is not dealt to one.
+// MachinePlacement is a machine's name and, optionally, a zone that overrides the round-robin assignment.
 type Place struct{ Name, Zone string }
 
-// Worker is one worker machine. Empty resources mean the defaults of the builder.
+// Worker describes a worker machine. Unset resources get default values.
 type Worker struct {
 	Name, Zone  string
-	CPU, Memory string // quantities
+	CPU, Memory string // resource quantities, such as "4" or "8Gi"
 	Pods        int
 	Labels      map[string]string
 	Taints      []corev1.Taint
 }
 
-// Network is the network between all machines.
+// Network describes the network that connects all machines.
 type Network struct {
 	Latency, Jitter, BetweenZones time.Duration
-	LatencyP99, BetweenZonesP99   time.Duration // 0: that time has no tail
+	LatencyP99, BetweenZonesP99   time.Duration // 99th percentile latencies; 0 means no long tail
 	LossPerMillion                int64
 }
 
-// Load is what etcd has to write besides what the simulated machines ask of it.
+// Load is the background write load on etcd, in addition to that of the simulated machines.
 type Load struct {
-	Nodes  int // the size of the whole cluster; 0: only the simulated nodes
-	Writes int // a second, on top of the nodes' heartbeats
+	Nodes  int // total node count to generate load for; 0 means only the simulated nodes
+	Writes int // writes per second, in addition to node heartbeats
 }
 
-// Flag is one command-line flag of a component, without the dashes.
+// Flag is a command-line flag of a component. Name has no leading dashes.
 type Flag struct{ Name, Value string }
 
-// Role is what a machine is for.
+// Role is the purpose of a machine in the cluster.
 type Role string
 
-// The roles. A stacked control plane also answers to RoleEtcd: see Machine.Has.
+// Machine roles. A stacked control plane machine also has RoleEtcd; see Machine.Has.
 const (
 	RoleControlPlane Role = "control-plane"
 	RoleEtcd         Role = "etcd"
@@ -107,35 +107,36 @@ const (
 	RoleAdmin        Role = "admin"
 )
 
-// Roles lists the roles that targets may name.
+// Roles lists the roles that a fault target can name.
 func Roles() []Role {
 	return []Role{RoleControlPlane, RoleEtcd, RoleWorker, RoleLoadBalancer, RoleAdmin}
 }
 
-// Admin is the administrator's workstation, BalancerName the (first) load balancer's machine. SharedName is the address
-// that several have in common.
+// Admin is the name of the administrator's workstation, and BalancerName that of the first load balancer machine.
+// SharedName is the host name of the address shared by several load balancers.
 const (
 	Admin        = "admin"
 	BalancerName = "lb-1"
 	SharedName   = "lb"
 )
 
-// ExaminerName is the machine of Cluster.Examiner. It has what the administrator's machine has at first, and no other
-// machine can reach it. It is not among Machines, and none of them can have its name: theirs are in lower case.
+// ExaminerName is the name of the machine enabled by ClusterSpec.Examiner. It starts out like the administrator's
+// machine, but no other machine can reach it. Machines does not list it, and its name cannot collide with theirs, which
+// are lowercase.
 const ExaminerName = "Examiner"
 
-// Machine is a machine of the cluster as the spec has it.
+// Machine describes one machine of the cluster.
 type Machine struct {
 	Name, Zone string
 	Role       Role
-	Member     bool // runs an etcd member
+	Member     bool // the machine runs an etcd member
 }
 
-// Has reports whether the machine plays that role; a control plane with an etcd member plays two.
+// Has reports whether the machine has the given role. A control plane machine with an etcd member has two roles.
 func (m Machine) Has(r Role) bool { return m.Role == r || r == RoleEtcd && m.Member }
 
-// Machines lists all machines: control planes, etcd, workers, load balancer, administrator. Each kind is dealt to the
-// zones in turn, where the spec does not say otherwise; the last two have none.
+// Machines lists all machines in this order: control plane, etcd, workers, load balancers, administrator. Unless the
+// spec says otherwise, the first three groups are each assigned to zones round-robin and the last two have no zone.
 func (c *Cluster) Machines() []Machine {
 	var all []Machine
 	for i := 1; i <= c.ControlPlanes; i++ {
@@ -159,7 +160,7 @@ func (c *Cluster) Machines() []Machine {
 	return append(all, Machine{Name: Admin, Role: RoleAdmin})
 }
 
-// place returns the name and the zone of the i-th machine of a role, from 1.
+// placementOf returns the name and zone of the i-th machine of a role, counting from 1.
 func (c *Cluster) place(role Role, prefix string, i int) Place {
 	at := Place{Name: fmt.Sprintf("%s-%d", prefix, i)}
 	if i <= len(c.Placed[role]) {
@@ -178,7 +179,7 @@ func (c *Cluster) zone(i int) string {
 	return c.Zones[(i-1)%len(c.Zones)]
 }
 
-// Nodes returns how many of the machines run a kubelet.
+// NodeCount returns the number of machines that run a kubelet.
 func (c *Cluster) Nodes() int {
 	if c.Install == Kubeadm {
 		return len(c.Workers) + c.ControlPlanes
@@ -186,7 +187,7 @@ func (c *Cluster) Nodes() int {
 	return len(c.Workers)
 }
 
-// RoundTrip returns the median round trip between the two etcd members that are farthest apart; 0 for a single member.
+// EtcdRoundTrip returns the median round-trip time between the two most distant etcd members, or 0 for a single member.
 func (c *Cluster) RoundTrip() (longest time.Duration) {
 	var zones []string
 	for _, m := range c.Machines() {
@@ -205,7 +206,7 @@ func (c *Cluster) RoundTrip() (longest time.Duration) {
 	return longest
 }
 
-// Serves returns the processes of a machine that serve others.
+// ServerProcesses returns the names of the processes on a machine that other components depend on.
 func (c *Cluster) Serves(m Machine) []string {
 	var all []string
 	if m.Has(RoleEtcd) {

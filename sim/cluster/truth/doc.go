@@ -1,12 +1,11 @@
-// Package truth is how an observer sees a running cluster: expectations, reports and the terminal UI.
+// Package truth defines the ground truth of a running cluster as observers see it: expectations, reports and the
+// terminal UI.
 //
-// It models nothing; it names what can be seen of machines, etcd, the control plane and API objects, and when that
-// changed.
+// It models nothing itself. It declares what can be observed about machines, etcd, the control plane and API objects,
+// and how to detect changes. It offers no way to modify the cluster.
 //
-// It leaves out any way to act: an observer never does.
+// An implementation of World must call Changes.Touch in the same kernel event that changes an input, so an observer
+// that reads only after a touch misses nothing.
 //
-// What always holds: whoever implements World touches Changes in the same kernel event in which what an input shows has
-// changed, so that looking only after a touch misses nothing.
-//
-// It is driven by whoever observes, between two kernel events. Start reading at World.
+// Observers call it between kernel events. Start reading at World.
 package truth

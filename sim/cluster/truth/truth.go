@@ -8,40 +8,40 @@ import (
 	"ksim/sim/hardware"
 )
 
-// World is the true state of a cluster, as nobody inside it can know it. What it returns must not be changed; it holds
-// until the next kernel event.
+// World is the actual state of a cluster, which no component inside it can fully know. Returned values must not be
+// modified and are valid only until the next kernel event.
 type World interface {
-	// Changes counts what has changed; the same pointer always.
+	// Changes returns the change counters. It always returns the same pointer.
 	Changes() *Changes
-	// Objects returns all objects of a resource as they stand in etcd now (the most advanced member), sorted by key.
+	// Objects returns all objects of a resource, sorted by key, as currently stored by the most up-to-date etcd member.
 	Objects(res *api.Resource) []api.Object
-	// Since returns what has changed in Objects since a position that it returned before, and the position now. known is
-	// false when it cannot say (the position is 0, old, or of a state that was given up): then all Objects may be others.
+	// Since returns the changes to Objects since a position that it returned earlier, and the current position. known is
+	// false if the position is 0, too old or from a discarded cache; the caller must then reread all objects.
 	Since(res *api.Resource, position uint64) (changes []Change, now uint64, known bool)
-	// Machines returns all machines, in the order of the spec, without their containers and processes: a large cluster
-	// has tens of thousands. There are always the same.
+	// Machines returns all machines in spec order. It omits their containers and processes, of which a large cluster has
+	// tens of thousands. The set of machines never changes.
 	Machines() []Machine
-	// Inspect returns a machine with all that is on it; it has no name if there is none.
+	// Inspect returns a machine with its containers and processes, or the zero Machine if it does not exist.
 	Inspect(machine string) Machine
 	Etcd() Etcd
-	// Leaders returns the machines whose instance of a component believes now that it leads, sorted.
+	// Leaders returns, sorted, the machines on which a component currently believes that it is the leader.
 	Leaders(component string) []string
-	// Holder returns the machine named in a component's lock now, "" if nobody is.
+	// Holder returns the machine named in a component's leader election lock, or "" if there is none.
 	Holder(component string) string
-	// Heartbeat returns when the API last confirmed a heartbeat of a node's kubelet; 0: none since that started. While no
-	// API server is ready, it returns the present if the kubelet is running.
+	// Heartbeat returns when the API last confirmed a heartbeat from a node's kubelet, or 0 if it has not done so since
+	// the kubelet started. While no API server is ready, it returns the current time if the kubelet is running.
 	Heartbeat(node string) sim.Time
-	// APIReady tells of every control-plane machine whether its API server answers /readyz with ok.
+	// APIReady returns, for each control plane machine, whether its API server answers /readyz with ok.
 	APIReady() []Ready
 }
 
-// Change is what has become of one object: Was nil, it is new; Is nil, it is gone.
+// Change describes a change to one object. Old is nil for a creation and New is nil for a deletion.
 type Change struct{ Was, Is api.Object }
 
-// Input is something that a condition can look at.
+// Input is a category of cluster state that a condition can depend on.
 type Input uint8
 
-// The inputs. Up to OtherObjects they are resources of the API.
+// Observable inputs. Those up to OtherObjects correspond to API resources.
 const (
 	Pods Input = iota
 	Nodes
@@ -56,19 +56,19 @@ const (
 	PodDisruptionBudgets
 	ConfigMaps
 	Events
-	OtherObjects // of all other resources
-	Machines     // power, zones, containers, processes
-	Power        // of machines alone
-	Faults       // of machines: what is wrong with their network, disk and clock
+	OtherObjects // objects of all other resources
+	Machines     // the machines' power, zones, containers and processes
+	Power        // only the power state of machines
+	Faults       // the network, disk and clock faults of machines
 	EtcdState
-	EtcdLeader   // and what etcd has forgotten: EtcdState changes with each write
-	LeadersState // who believes it leads
+	EtcdLeader   // etcd's leader and lost writes; unlike EtcdState, it does not change on every write
+	LeadersState // which component instances believe that they are the leader
 	APIReadyState
-	Traffic // touched by whoever probes
-	Inputs  // how many there are
+	Traffic // results of user traffic probes, touched by the prober
+	Inputs  // the number of inputs
 )
 
-// InputOf returns the input that shows a resource, by its plural.
+// InputOf returns the input for the resource with the given plural name.
 func InputOf(plural string) Input {
 	switch plural {
 	case "pods":
@@ -101,71 +101,71 @@ func InputOf(plural string) Input {
 	return OtherObjects
 }
 
-// Changes counts, for each input, how often it has changed. Total is the sum: one look tells that nothing did.
+// Changes counts how often each input has changed. Total is the sum, so one comparison shows whether anything changed.
 type Changes struct {
 	Total uint64
 	Of    [Inputs]uint64
 }
 
-// Touch says that an input has changed.
+// Touch records that an input has changed.
 func (c *Changes) Touch(i Input) {
 	c.Total++
 	c.Of[i]++
 }
 
-// Machine is the physical truth of a machine.
+// Machine is the actual state of a machine.
 type Machine struct {
 	Name, Zone string
 	Up         bool
-	Containers []Container // that exist on it, in order of creation
-	Processes  []string    // names of the operating-system processes that run
-	// Releases of Kubernetes' components that run on it, by name; of several instances the oldest. Images, packages and
-	// the API may say another one.
+	Containers []Container // the machine's containers, in creation order
+	Processes  []string    // names of the running OS processes
+	// Releases maps each running Kubernetes component to its version, the oldest if it has several instances. Images,
+	// packages and the API may report a different version.
 	Releases  map[string]string
-	Addresses []string        // names of the shared addresses that it has
-	Faults    hardware.Faults // what is wrong now with its network, disk, clock and services
+	Addresses []string        // names of the shared addresses that the machine currently holds
+	Faults    hardware.Faults // the active faults of its network, disk, clock and services
 }
 
-// Victim is a machine that a lasting fault has hit.
+// Victim is a machine affected by a persistent fault.
 type Victim struct {
 	Machine string
-	Crashed bool // it has lost power; otherwise the fault is one of its network, disk or clock
+	Crashed bool // the machine lost power; otherwise the fault affects its network, disk or clock
 }
 
-// Container is a container that exists on a machine.
+// Container is the actual state of a container on a machine.
 type Container struct {
 	Pod, Namespace, Name string
 	Running              bool
 	Restarts             int
 }
 
-// Etcd is the truth of the etcd cluster.
+// Etcd is the actual state of the etcd cluster.
 type Etcd struct {
-	Leader    string // member name; "" none. The leader of the highest term, should there be two
+	Leader    string // name of the raft leader with the highest term, or "" if there is none
 	Term      uint64
-	Quorum    bool // a majority of the voting members is up and can reach each other, with a leader or without
+	Quorum    bool // a majority of voting members is up and connected, whether or not there is a leader
 	Revision  int64
-	Forgotten int64    // writes that were confirmed, and are in no member any more, as after a restore
-	ClusterID string   // hex
-	Members   []Member // those that etcdctl member list has
+	Forgotten int64    // acknowledged writes that no member has any longer, for example after a restore
+	ClusterID string   // the etcd cluster ID in hexadecimal
+	Members   []Member // the members shown by etcdctl member list
 }
 
-// Member is one etcd member. Its machine has the same name by default.
+// Member is the actual state of an etcd member. By default, it has the same name as its machine.
 type Member struct {
-	Name, Machine         string // Machine: "" if its peer URL names none of the cluster
+	Name, Machine         string // Machine is "" if the peer URL names no machine of the cluster
 	Up                    bool
-	Connected             bool   // it works, and a majority that reaches it does
-	Role                  string // leader | follower | candidate | learner; "" when it is not up
+	Connected             bool   // the member is running and connected to a working quorum
+	Role                  string // leader, follower, candidate or learner; "" while the member is down
 	Term, Commit, Applied uint64
-	// Patience is how long it waits for a word from a leader before it stands for election itself. Stands is when that
-	// is over, once it hears none; 0: it hears one, or cannot be elected.
+	// ElectionTimeout is how long the member waits for a message from a leader before it campaigns. ElectionDeadline is
+	// when that timeout expires; it is 0 while the member is in contact with a leader or cannot be elected.
 	Patience    time.Duration
 	Stands      sim.Time
-	Size, Quota int64  // of its database, in bytes
-	Alarm       string // that it has raised: NOSPACE
+	Size, Quota int64  // database size and quota in bytes
+	Alarm       string // the alarm that the member has raised, such as NOSPACE
 }
 
-// Ready tells of one API server whether it is ready.
+// APIServerReadiness records whether the API server on a machine is ready.
 type Ready struct {
 	Machine string
 	Ready   bool

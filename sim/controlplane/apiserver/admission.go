@@ -19,12 +19,11 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the admission plugins that matter in failures (plugin/pkg/admission, v1.36): NamespaceLifecycle,
-// ServiceAccount, TaintNodesByCondition, Priority, DefaultTolerationSeconds, PodTopologyLabels, DefaultStorageClass,
-// StorageObjectInUseProtection; others have files of their own.
-// Leaves out: everything else, including NodeRestriction.
+// Models the admission plugins that matter during failures (plugin/pkg/admission, v1.36): NamespaceLifecycle,
+// ServiceAccount, TaintNodesByCondition, Priority, DefaultTolerationSeconds, PodTopologyLabels, DefaultStorageClass and
+// StorageObjectInUseProtection. A few more are modeled separately. Leaves out: all others, including NodeRestriction.
 
-// admitCreate completes and checks a new object.
+// admitCreate runs the admission plugins that mutate and validate a new object.
 func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 	if err := q.admitNamespace(p); err != nil {
 		return err
@@ -69,13 +68,13 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 		if o.Labels == nil {
 			o.Labels = map[string]string{}
 		}
-		o.Labels[corev1.LabelMetadataName] = o.Name // pkg/apis/core/v1/defaults.go SetDefaults_Namespace
+		o.Labels[corev1.LabelMetadataName] = o.Name // as in SetDefaults_Namespace (pkg/apis/core/v1/defaults.go)
 		return q.admitPolicy(o, nil)
 	}
 	return nil
 }
 
-// protect keeps a volume or a claim while it is in use: a controller takes the finalizer off
+// addProtectionFinalizer adds the finalizer that keeps a PV or PVC until a controller finds it unused
 // (storage/storageobjectinuseprotection/admission.go).
 func (q *request) protect(obj api.Object, finalizer string) {
 	if q.plugin("StorageObjectInUseProtection") && !slices.Contains(obj.GetFinalizers(), finalizer) {
@@ -83,7 +82,7 @@ func (q *request) protect(obj api.Object, finalizer string) {
 	}
 }
 
-// admitUpdate completes an object that replaces another.
+// admitUpdate runs the admission plugins for an update of old to obj.
 func (q *request) admitUpdate(p *sim.Proc, obj, old api.Object) error {
 	switch o := obj.(type) {
 	case *corev1.Service:
@@ -112,7 +111,8 @@ func (q *request) admitUpdate(p *sim.Proc, obj, old api.Object) error {
 	return nil
 }
 
-// admitResize lets a claim grow only if its class allows it (storage/persistentvolume/resize/admission.go).
+// admitResize allows a PVC to grow only if its StorageClass permits expansion
+// (storage/persistentvolume/resize/admission.go).
 func (q *request) admitResize(claim, old *corev1.PersistentVolumeClaim) error {
 	classes := q.server.registryOf(api.StorageClasses).cache
 	if claim.Spec.Resources.Requests.Storage().Cmp(*old.Spec.Resources.Requests.Storage()) <= 0 || classes == nil ||
@@ -135,7 +135,7 @@ func (q *request) plugin(name string) bool {
 	return !slices.Contains(q.server.options.disabledPlugins, name) && !q.server.kernel.Broken(name)
 }
 
-// admitDelete refuses to delete what must not go (namespace/lifecycle/admission.go).
+// admitDelete rejects the deletion of a protected system namespace (namespace/lifecycle/admission.go).
 func (q *request) admitDelete() error {
 	if q.Resource == api.Namespaces && slices.Contains(immortalNamespaces, q.Name) {
 		return apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, fmt.Errorf("this namespace may not be deleted"))
@@ -145,7 +145,7 @@ func (q *request) admitDelete() error {
 
 var immortalNamespaces = []string{metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic}
 
-// admitNamespace refuses to create in a namespace that is not there or is going (namespace/lifecycle/admission.go).
+// admitNamespace rejects a create in a namespace that is missing or terminating (namespace/lifecycle/admission.go).
 func (q *request) admitNamespace(p *sim.Proc) error {
 	if !q.Resource.Namespaced || q.Namespace == metav1.NamespaceDefault {
 		return nil
@@ -165,7 +165,7 @@ func (q *request) admitNamespace(p *sim.Proc) error {
 	return forbidden
 }
 
-// namespace looks the request's namespace up: in the cache, else in etcd.
+// getNamespace returns the request's Namespace from the watch cache, or from etcd if it is not cached.
 func (q *request) namespace(p *sim.Proc) (*corev1.Namespace, error) {
 	g := q.server.registryOf(api.Namespaces)
 	if g.cache != nil {
@@ -185,7 +185,7 @@ func (q *request) namespace(p *sim.Proc) (*corev1.Namespace, error) {
 	return q.server.decode(api.Namespaces, kv).(*corev1.Namespace), nil
 }
 
-// serviceAccount names the account that a pod runs as and mounts its token (serviceaccount/admission.go).
+// admitServiceAccount defaults a pod's ServiceAccount and mounts its token (serviceaccount/admission.go).
 func (q *request) serviceAccount(pod *corev1.Pod) {
 	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || !q.plugin("ServiceAccount") {
 		return
@@ -215,8 +215,9 @@ func (q *request) serviceAccount(pod *corev1.Pod) {
 	}
 }
 
-// tokenSource is the source of a projected volume with token, CA and namespace (serviceaccount/admission.go
-// TokenVolumeSource). All pods share it: it has its defaults, and nobody changes what lies below a pod's first level.
+// tokenSource returns the projected volume source for the ServiceAccount token, CA certificate and namespace
+// (serviceaccount/admission.go TokenVolumeSource). All pods can share it, because it is already defaulted and nested
+// pod fields are never modified in place.
 func (s *Server) tokenSource() *corev1.ProjectedVolumeSource {
 	if s.tokens == nil {
 		s.tokens = &corev1.ProjectedVolumeSource{
@@ -235,14 +236,14 @@ func (s *Server) tokenSource() *corev1.ProjectedVolumeSource {
 }
 
 const (
-	// Up to so early a release, the system's classes are for kube-system (priority/admission.go, K@1.11, K@1.12, K@1.16,
-	// K@1.17).
+	// In this range of minor releases, the system PriorityClasses can be used only in kube-system (priority/admission.go
+	// in v1.11, v1.12, v1.16 and v1.17).
 	systemClassesSince, systemClassesUntil = 12, 16
-	// preemptionPolicySince: NonPreemptingPriority, beta on 1.19.
+	// preemptionPolicySince is the first minor release with the NonPreemptingPriority feature gate on by default.
 	preemptionPolicySince = 19
 )
 
-// priority turns the name of a PriorityClass into a number (priority/admission.go).
+// admitPriority resolves a pod's PriorityClass name to its priority and preemption policy (priority/admission.go).
 func (q *request) priority(pod *corev1.Pod) error {
 	value, policy := int32(0), corev1.PreemptLowerPriority
 	name, minor := pod.Spec.PriorityClassName, q.server.release.Minor
@@ -280,16 +281,17 @@ func (q *request) forbidden(why string, args ...any) error {
 	return apierrors.NewForbidden(q.Resource.GroupResource(), q.subject(), fmt.Errorf(why, args...))
 }
 
-// subject names the object of a request for refusals; a name that is to be generated is not there yet
-// (apiserver pkg/admission/errors.go extractResourceName).
+// objectName returns the name to use for the request's object in admission errors. A generated name is not yet known,
+// so its prefix is used (apiserver pkg/admission/errors.go extractResourceName).
 func (q *request) subject() string {
-	if q.Name != "" { // a patch has no object
+	if q.Name != "" { // checked first because a patch request has no Object
 		return q.Name
 	}
 	return cmp.Or(q.Object.GetName(), q.Object.GetGenerateName(), "Unknown")
 }
 
-// onlyDefault refuses a second global default (priority/admission.go validatePriorityClass).
+// checkSingleDefaultClass rejects a second PriorityClass with globalDefault set (priority/admission.go
+// validatePriorityClass).
 func (q *request) onlyDefault(class *schedulingv1.PriorityClass) error {
 	if !class.GlobalDefault {
 		return nil
@@ -301,8 +303,8 @@ func (q *request) onlyDefault(class *schedulingv1.PriorityClass) error {
 	return nil
 }
 
-// priorityClass finds a class by name, or for "" the global default, the lowest if caches let several in; nil: there is
-// none.
+// priorityClass returns the named PriorityClass. For "" it returns the global default, or nil if there is none; if
+// stale caches have admitted several defaults, the lowest wins.
 func (q *request) priorityClass(name string) (*schedulingv1.PriorityClass, error) {
 	var found *schedulingv1.PriorityClass
 	if c := q.server.registryOf(api.PriorityClasses).cache; c != nil {
@@ -316,7 +318,7 @@ func (q *request) priorityClass(name string) (*schedulingv1.PriorityClass, error
 		})
 	}
 	if found == nil && name != "" {
-		for _, class := range systemPriorityClasses() { // known before the hook that creates them has run
+		for _, class := range systemPriorityClasses() { // the system classes are usable even before the post-start hook creates them
 			if class.Name == name {
 				return class, nil
 			}
@@ -327,7 +329,7 @@ func (q *request) priorityClass(name string) (*schedulingv1.PriorityClass, error
 	return found, nil
 }
 
-// defaultStorageClass returns the name of the newest class that is marked as default, nil if there is none
+// defaultStorageClass returns the name of the newest default StorageClass, or nil if there is none
 // (storageclass/setdefault/admission.go).
 func (q *request) defaultStorageClass() (name *string) {
 	c := q.server.registryOf(api.StorageClasses).cache
@@ -346,7 +348,8 @@ func (q *request) defaultStorageClass() (name *string) {
 	return name
 }
 
-// addTolerations has a pod tolerate, for a while, that its node is lost (defaulttolerationseconds/admission.go).
+// addTolerations adds the default time-limited tolerations for the not-ready and unreachable taints
+// (defaulttolerationseconds/admission.go).
 func (s *Server) addTolerations(pod *corev1.Pod) {
 	if s.kernel.Broken("default tolerations") {
 		return
@@ -364,7 +367,7 @@ func (s *Server) addTolerations(pod *corev1.Pod) {
 	}
 }
 
-// taintNotReady keeps pods off a new node until it has been seen ready (nodetaint/admission.go).
+// taintNotReady taints a new Node so that no pods are scheduled to it until it is Ready (nodetaint/admission.go).
 func taintNotReady(node *corev1.Node) {
 	tainted := slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		return t.Key == corev1.TaintNodeNotReady && t.Effect == corev1.TaintEffectNoSchedule
@@ -375,10 +378,11 @@ func taintNotReady(node *corev1.Node) {
 	}
 }
 
-// podTopologyLabels is the first minor with PodTopologyLabelsAdmission on (pkg/features: alpha 1.33, beta 1.35).
+// podTopologyLabelsMinor is the first minor release with PodTopologyLabelsAdmission on by default (pkg/features: alpha
+// in v1.33, beta in v1.35).
 const podTopologyLabels = 35
 
-// withTopology returns labels, which it does not change, with the zone and region of a pod's node
+// withTopology returns labels plus the zone and region labels of the pod's node, without modifying the input
 // (podtopologylabels/admission.go).
 func (q *request) withTopology(labels map[string]string, node string) map[string]string {
 	c := q.server.registryOf(api.Nodes).cache

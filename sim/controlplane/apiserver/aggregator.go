@@ -17,11 +17,11 @@ import (
 )
 
 // Models the aggregation layer (kube-aggregator pkg/apiserver/handler_proxy.go, pkg/controllers/status, v1.36):
-// requests of metrics.k8s.io go to a ready endpoint of the Service that its APIService names, as with
-// --enable-aggregator-routing. The condition Available is worked out when an APIService is read. Leaves out: requests
-// of other groups, the APIServices of built-in groups, watching that condition.
+// requests for metrics.k8s.io are proxied to a ready endpoint of the APIService's Service, as with
+// --enable-aggregator-routing. The Available condition is computed when an APIService is read. Leaves out: other
+// aggregated groups, the APIServices of built-in groups, and watching the Available condition.
 
-// passOnMetrics answers a request of the metrics API.
+// proxyMetrics forwards a metrics API request to the metrics server.
 func (s *Server) passOnMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) {
 	unavailable := &api.Response{Status: 503, Body: "service unavailable\n"}
 	service, err := s.lookup(p, api.APIServices, "", metrics.APIService)
@@ -50,8 +50,8 @@ func (s *Server) passOnMetrics(p *sim.Proc, call *hardware.Call, r *api.Request)
 	}
 }
 
-// backendOf returns the address of a ready endpoint of an APIService, if there is one, with the reason and the message
-// of its condition Available.
+// backendOf returns the address of a ready endpoint of an APIService, or "" if there is none, and the reason and
+// message for its Available condition.
 func (s *Server) backendOf(p *sim.Proc, apiService *unstructured.Unstructured) (address, reason, message string) {
 	namespace, _, _ := unstructured.NestedString(apiService.Object, "spec", "service", "namespace")
 	name, _, _ := unstructured.NestedString(apiService.Object, "spec", "service", "name")
@@ -63,7 +63,7 @@ func (s *Server) backendOf(p *sim.Proc, apiService *unstructured.Unstructured) (
 		return "", "Local", "Local APIServices are always available"
 	}
 	where := fmt.Sprintf("service/%s in %q", name, namespace)
-	service, _ := s.lookup(p, api.Services, namespace, name) // without etcd: as if it were missing
+	service, _ := s.lookup(p, api.Services, namespace, name) // if etcd is unavailable, the Service is treated as missing
 	if service == nil {
 		return "", "ServiceNotFound", where + " is not present"
 	}
@@ -79,7 +79,7 @@ func (s *Server) backendOf(p *sim.Proc, apiService *unstructured.Unstructured) (
 	return "", "ServicePortError", fmt.Sprintf("%s is not listening on port %d", where, port)
 }
 
-// addAvailability gives the APIServices of an answer their condition Available.
+// addAvailability sets the Available condition of the APIServices in a response.
 func (s *Server) addAvailability(p *sim.Proc, resp *api.Response) {
 	with := func(obj api.Object) api.Object {
 		u := obj.(*unstructured.Unstructured).DeepCopy()

@@ -22,19 +22,20 @@ import (
 	"ksim/sim/api/managed"
 )
 
-// This file joins writes with package managed, whose documentation says which objects are tracked.
+// This file connects the write path to package managed, whose documentation explains which objects are tracked.
 
-// The first minors with server-side apply, and with managedFields in all objects (pkg/features, ServerSideApply).
+// applySince is the first minor release with server-side apply, and managedSince the first with managedFields on all
+// objects (pkg/features, ServerSideApply).
 const applySince, managedSince = 16, 18
 
-// ownership is what one try of a write does to managedFields. It is nil for most writes of built-in components.
+// ownership holds the effect of one write attempt on managedFields. It is nil for most writes by built-in components.
 type ownership struct {
 	managed.Write
-	tracked       bool // else the write is only noted
+	tracked       bool // if false, the write is only recorded and the entries are computed on demand
 	before, after managed.Entries
 }
 
-// ownershipOf begins a write of an object that is stored as existing; nil: it is created.
+// ownershipOf starts tracking field ownership for a write. existing is the stored object, or nil for a create.
 func (q *request) ownershipOf(existing api.Object) *ownership {
 	tracked := q.applies() || existing != nil && len(existing.GetManagedFields()) > 0
 	if !tracked {
@@ -52,7 +53,8 @@ func (q *request) ownershipOf(existing api.Object) *ownership {
 	return o
 }
 
-// noted reports whether a write is one of the few whose author cannot be told from the object.
+// needsWriteRecord reports whether the write is one of the few whose field manager cannot be inferred from the object
+// later.
 func (q *request) noted() bool {
 	by := q.component()
 	return by == "kubectl" || by == "curl" || q.FieldManager != "" || q.Subresource == "scale"
@@ -60,14 +62,14 @@ func (q *request) noted() bool {
 
 func (q *request) applies() bool { return q.PatchType == types.ApplyYAMLPatchType }
 
-// manager is the name of the client in managedFields.
+// fieldManagerName returns the client's manager name for managedFields.
 func (q *request) manager() string {
-	const longest = 128 // apimachinery pkg/apis/meta/v1/validation FieldManagerMaxLength
+	const longest = 128 // FieldManagerMaxLength in apimachinery pkg/apis/meta/v1/validation
 	name := cmp.Or(q.FieldManager, q.component())
 	return name[:min(len(name), longest)]
 }
 
-// withOwners returns a stored object with its managedFields.
+// withManagedFields returns a stored object with its managedFields filled in.
 func (q *request) withOwners(obj api.Object) api.Object {
 	if q.server.release.Minor < managedSince || len(obj.GetManagedFields()) > 0 {
 		return obj
@@ -77,10 +79,10 @@ func (q *request) withOwners(obj api.Object) api.Object {
 	return shown
 }
 
-// showOwners adds managedFields to the objects of an answer.
+// addManagedFields fills in the managedFields of the objects in a response.
 func (q *request) showOwners(resp *api.Response) {
 	if q.Verb == api.Delete || q.Verb == api.DeleteCollection {
-		return // they are forgotten
+		return // the write history of deleted objects has already been discarded
 	}
 	if resp.Object != nil && resp.Object.GetUID() != "" && (q.Subresource == "" || q.Subresource == "status") {
 		resp.Object = q.withOwners(resp.Object)
@@ -91,7 +93,8 @@ func (q *request) showOwners(resp *api.Response) {
 	}
 }
 
-// wantedBy returns what the client wants an object to become, or its scale if that is not nil.
+// desiredWithOwnership returns the state that the client requests for an object, or for its Scale if scale is not nil,
+// and updates field ownership accordingly.
 func (q *request) wantedBy(o *ownership, existing api.Object, scale *autoscalingv1.Scale) (api.Object, error) {
 	seen := existing
 	if scale != nil {
@@ -115,9 +118,10 @@ func (q *request) wantedBy(o *ownership, existing api.Object, scale *autoscaling
 	return q.own(o, next), nil
 }
 
-// own returns the object that a write goes on with. If that is tracked, it has its new managedFields.
+// updateOwnership computes field ownership for a write other than an apply and returns the object to continue with. A
+// tracked object has its new managedFields set.
 func (q *request) own(o *ownership, wanted api.Object) api.Object {
-	copied := wanted.DeepCopyObject().(api.Object) // admission changes the object
+	copied := wanted.DeepCopyObject().(api.Object) // copy the object because admission mutates it
 	if !o.tracked {
 		o.New = copied
 		return wanted
@@ -128,8 +132,8 @@ func (q *request) own(o *ownership, wanted api.Object) api.Object {
 	return copied
 }
 
-// settle gives the object that is about to be stored its managedFields. A write that would change nothing but their
-// times changes nothing (apiserver pkg/endpoints/handlers/fieldmanager/equality.go).
+// finalize sets the managedFields of the object about to be stored. A write that would change only their timestamps
+// becomes a no-op (apiserver pkg/endpoints/handlers/fieldmanager/equality.go).
 func (o *ownership) settle(next api.Object) {
 	if o == nil || !o.tracked {
 		return
@@ -140,7 +144,7 @@ func (o *ownership) settle(next api.Object) {
 	})
 	if same {
 		next.SetManagedFields(o.Old.GetManagedFields())
-		was, _ := api.Encode(o.Old) // cannot fail: it is stored
+		was, _ := api.Encode(o.Old) // cannot fail: the old object was encoded when it was stored
 		if is, err := api.Encode(next); err == nil && bytes.Equal(is, was) {
 			return
 		}
@@ -148,14 +152,14 @@ func (o *ownership) settle(next api.Object) {
 	next.SetManagedFields(o.after)
 }
 
-// sameFields compares sets of fields whose JSON may be written in different ways.
+// sameFields reports whether two field sets are equal, regardless of their JSON formatting.
 func sameFields(a, b *metav1.FieldsV1) bool {
 	var x, y any
 	return a != nil && b != nil && (bytes.Equal(a.GetRawBytes(), b.GetRawBytes()) ||
 		json.Unmarshal(a.GetRawBytes(), &x) == nil && json.Unmarshal(b.GetRawBytes(), &y) == nil && reflect.DeepEqual(x, y))
 }
 
-// remember keeps what an object that has been written does not say about its owners.
+// recordOwnership saves the ownership information that a stored object does not carry itself.
 func (q *request) remember(o *ownership, stored api.Object) {
 	switch owners := q.server.family.owners; {
 	case o == nil || q.DryRun || o.Old != nil && deletable(o.Old, stored):
@@ -166,7 +170,7 @@ func (q *request) remember(o *ownership, stored api.Object) {
 	}
 }
 
-// applyPatch changes the object as other patches do, or creates it if there is none.
+// applyPatch handles a server-side apply: it patches the object, or creates it if it does not exist.
 func (q *request) applyPatch(p *sim.Proc) (*api.Response, error) {
 	for {
 		resp, err := q.updateObject(p)
@@ -203,7 +207,7 @@ func (q *request) createApplied(p *sim.Proc) (*api.Response, error) {
 	return q.createAs(p, o, obj)
 }
 
-// applied returns what an apply patch makes of the object or its scale.
+// applyResult returns the object or Scale that results from the request's apply patch.
 func (q *request) applied(o *ownership) (api.Object, error) {
 	patch := &unstructured.Unstructured{Object: map[string]any{}}
 	if err := yaml.Unmarshal(q.Patch, &patch.Object); err != nil {
@@ -220,7 +224,7 @@ func (q *request) applied(o *ownership) (api.Object, error) {
 			if q.FieldValidation == metav1.FieldValidationStrict {
 				return nil, apierrors.NewBadRequest("error strict decoding YAML: " + err.Error())
 			}
-			for _, line := range strings.Split(err.Error(), "\n")[1:] { // the first says that errors follow
+			for _, line := range strings.Split(err.Error(), "\n")[1:] { // the first line is only a header for the list of errors
 				q.warnOfFields(errors.New(strings.TrimSpace(line)))
 			}
 		}
@@ -228,7 +232,7 @@ func (q *request) applied(o *ownership) (api.Object, error) {
 	return q.fromPatch(next)
 }
 
-// asStatus returns an error as the client gets it: one without a status is a 500 without a reason.
+// asStatus converts err to the StatusError that the client receives. A plain error becomes a 500 without a reason.
 func asStatus(err error) error {
 	if _, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		return err

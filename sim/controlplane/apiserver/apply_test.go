@@ -15,7 +15,7 @@ import (
 
 const configMapC = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: c}\n"
 
-// patchC patches the ConfigMap c as a real client does.
+// patchConfigMap patches the ConfigMap "c" as an external client would.
 func (b *bench) patchC(manager string, kind types.PatchType, patch string) (*api.Response, error) {
 	return b.request(&api.Request{Verb: api.Patch, Resource: api.ConfigMaps, Namespace: "default", Name: "c",
 		Patch: []byte(patch), PatchType: kind, FieldManager: manager, FieldValidation: "Warn", Managed: true})
@@ -77,7 +77,7 @@ func TestObjectIsTrackedOnlyOnceARealClientChangesIt(t *testing.T) {
 	assert.EqualError(t, err, `Apply failed with 1 conflict: conflict with "before-first-apply" using v1: .data.a`)
 }
 
-// The answers are those of kube-apiserver v1.34.
+// The expected errors are those of kube-apiserver v1.34.
 func TestWrongPatchesAreRefusedAsByARealServer(t *testing.T) {
 	b := newBench(t).ready()
 	b.patchedC("m", types.ApplyYAMLPatchType, configMapC+"data: {a: b}")

@@ -17,14 +17,14 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// BenchmarkLeaseRenewal is one kubelet's heartbeat: request, admission, store, watch cache, answer. etcd is the tests'
-// own, so the figure is the API server's alone.
+// BenchmarkLeaseRenewal measures one kubelet heartbeat: request, admission, storage, watch cache and response. It uses
+// a fake etcd, so it measures only the API server.
 func BenchmarkLeaseRenewal(b *testing.B) {
 	bench := newBench(b).ready()
 	renewLeases(b, bench)
 }
 
-// BenchmarkLeaseRenewalThroughRaft is the same with one real member.
+// BenchmarkLeaseRenewalThroughRaft is like BenchmarkLeaseRenewal, but uses a full simulated etcd member.
 func BenchmarkLeaseRenewalThroughRaft(b *testing.B) {
 	pl := newPlane(b, 1)
 	pl.startServer(1)
@@ -62,7 +62,7 @@ func renewLeases(b *testing.B, bench *bench) {
 	}
 }
 
-// BenchmarkPodEventAmong5000Kubelets is one change of a pod while every kubelet watches the pods of its own node.
+// BenchmarkPodEventAmong5000Kubelets measures one pod update while 5000 kubelets each watch their own node's pods.
 func BenchmarkPodEventAmong5000Kubelets(b *testing.B) {
 	bench := newBench(b).ready()
 	for i := range 5000 {
@@ -94,7 +94,7 @@ func BenchmarkPodEventAmong5000Kubelets(b *testing.B) {
 	}
 }
 
-// BenchmarkStatusPatch is a kubelet's strategic merge patch of a pod's status.
+// BenchmarkStatusPatch measures a kubelet's strategic merge patch of a pod's status.
 func BenchmarkStatusPatch(b *testing.B) {
 	bench := newBench(b).ready()
 	bench.boundPod("web-1", "worker-1")

@@ -21,22 +21,23 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models the objects that kube-apiserver makes itself (pkg/controlplane/controller/systemnamespaces,
+// Models the objects that kube-apiserver creates itself (pkg/controlplane/controller/systemnamespaces,
 // clusterauthenticationtrust, pkg/registry/scheduling/rest, pkg/registry/rbac/rest/storage_rbac.go,
-// pkg/controlplane/controller/apiserverleasegc, v1.36). Leaves out: flow schemas, the objects of API aggregation, and
-// restoring the rules of changed default roles.
+// pkg/controlplane/controller/apiserverleasegc, v1.36). Leaves out: FlowSchemas, the objects of API aggregation, and
+// restoring the rules of modified default roles.
 
 const (
 	bootstrapRetry = time.Second
-	// namespacesPeriod is how often the system namespaces are looked for
+	// namespacesPeriod is how often the server checks that the system namespaces exist
 	// (systemnamespaces/system_namespaces_controller.go).
 	namespacesPeriod = time.Minute
-	// The identity Lease (pkg/controlplane/apiserver/config.go IdentityLeaseDurationSeconds,
-	// IdentityLeaseRenewIntervalPeriod).
+	// Duration and renewal interval of the API server's identity Lease (pkg/controlplane/apiserver/config.go
+	// IdentityLeaseDurationSeconds, IdentityLeaseRenewIntervalPeriod).
 	identitySeconds  = 3600
 	identityInterval = 10 * time.Second
-	identityJitter   = 40 // per mille; component-helpers apimachinery/lease/controller.go
-	// identitySince is the first minor with APIServerIdentity on (pkg/features, beta 1.26).
+	identityJitter   = 40 // in thousandths of the interval (component-helpers apimachinery/lease/controller.go)
+	// identitySince is the first minor release with the APIServerIdentity feature gate on by default (pkg/features, beta
+	// in v1.26).
 	identitySince = 26
 )
 
@@ -50,7 +51,7 @@ func (s *Server) firstAddress() (string, error) {
 	return addressAt(prefix, 1), nil
 }
 
-// The names of the system's classes (pkg/apis/scheduling/types.go).
+// Names of the system PriorityClasses (pkg/apis/scheduling/types.go).
 const (
 	systemNodeCritical    = "system-node-critical"
 	systemClusterCritical = "system-cluster-critical"
@@ -69,7 +70,7 @@ func systemPriorityClasses() []*schedulingv1.PriorityClass {
 	}
 }
 
-// bootstrap makes what has to be there; it tries each object until it exists.
+// bootstrap creates the system namespaces, PriorityClasses and RBAC objects, retrying until each one exists.
 func (s *Server) bootstrap(p *sim.Proc) {
 	for _, ns := range s.systemNamespaces() {
 		s.ensure(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
@@ -81,7 +82,7 @@ func (s *Server) bootstrap(p *sim.Proc) {
 		"requestheader-group-headers":        `["X-Remote-Group"]`,
 		"requestheader-username-headers":     `["X-Remote-User"]`,
 	}})
-	if s.release.Minor >= 11 { // scheduling.k8s.io is on by default in every release that ksim has
+	if s.release.Minor >= 11 { // scheduling.k8s.io is enabled by default in every release that ksim supports
 		for _, class := range systemPriorityClasses() {
 			s.ensure(p, api.PriorityClasses, class)
 		}
@@ -100,9 +101,9 @@ func (s *Server) systemNamespaces() []string {
 	return append(immortalNamespaces[:len(immortalNamespaces):len(immortalNamespaces)], corev1.NamespaceNodeLease)
 }
 
-// ensureRoles makes the default roles and bindings that are missing. In a new cluster it writes all of a kind at once,
-// which the real hook does one by one: how long the hook takes is a part of the measured start-up, and a hundred
-// transactions would cost the simulator more than the rest of the start.
+// ensureRoles creates the missing default roles and bindings. In a new cluster it writes all objects of a kind in one
+// transaction, unlike the real hook. The hook's duration is already part of the measured startup time, and a hundred
+// transactions would cost more to simulate than the rest of startup.
 func (s *Server) ensureRoles(p *sim.Proc) {
 	type key struct{}
 	set := s.kernel.Memo(key{}, func() any { return roles.Default(s.release.Minor) }).(roles.Set)
@@ -112,14 +113,15 @@ func (s *Server) ensureRoles(p *sim.Proc) {
 			continue
 		}
 		for _, o := range set[r] {
-			if c == nil || c.find(o.GetNamespace(), o.GetName()) == nil { // spares decoding it
+			if c == nil || c.find(o.GetNamespace(), o.GetName()) == nil { // checking the cache directly avoids decoding the object
 				s.ensure(p, r, o)
 			}
 		}
 	}
 }
 
-// createAll creates objects in one transaction of etcd. It reports false if one of them exists, or etcd refused.
+// createAll creates objects in a single etcd transaction. It reports false if any of them already exists or the
+// transaction fails.
 func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) bool {
 	txn := &raft.TxnRequest{}
 	random := s.kernel.Rand(componentName + "/default roles")
@@ -143,7 +145,7 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 	return err == nil && resp.Succeeded
 }
 
-// ensure creates an object unless it is there.
+// ensureExists creates an object if it does not exist, retrying until it succeeds.
 func (s *Server) ensure(p *sim.Proc, r *api.Resource, obj api.Object) {
 	for {
 		is, err := s.lookup(p, r, obj.GetNamespace(), obj.GetName())
@@ -161,7 +163,7 @@ func (s *Server) ensure(p *sim.Proc, r *api.Resource, obj api.Object) {
 	}
 }
 
-// keepNamespaces makes the system namespaces again if somebody has deleted one.
+// runNamespaceController periodically recreates any deleted system namespace.
 func (s *Server) keepNamespaces(p *sim.Proc) {
 	for {
 		p.Sleep(namespacesPeriod)
@@ -174,7 +176,7 @@ func (s *Server) keepNamespaces(p *sim.Proc) {
 	}
 }
 
-// keepIdentity renews the Lease by which API servers know one another.
+// runIdentityLease periodically renews the Lease that identifies this API server to its peers.
 func (s *Server) keepIdentity(p *sim.Proc) {
 	if s.release.Minor < identitySince {
 		return
@@ -206,10 +208,10 @@ func (s *Server) renewIdentity(p *sim.Proc, name, holder string) {
 			Spec: coordinationv1.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: ptr.To[int32](identitySeconds),
 				RenewTime: &now}}
 	}
-	_, _ = s.internal(p, r) // the next round tries again
+	_, _ = s.internal(p, r) // a failed renewal is retried in the next interval
 }
 
-// holderChanged reports whether a Lease has passed to somebody else.
+// holderChanged reports whether an update changes a Lease's holder.
 func holderChanged(obj, old api.Object) bool {
 	a, b := obj.(*coordinationv1.Lease), old.(*coordinationv1.Lease)
 	return ptr.Deref(a.Spec.HolderIdentity, "") != ptr.Deref(b.Spec.HolderIdentity, "")

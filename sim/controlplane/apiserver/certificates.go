@@ -6,10 +6,11 @@ import (
 	"ksim/sim/api"
 )
 
-// Models what an API server writes into CertificateSigningRequests itself (pkg/registry/certificates/certificates
-// /strategy.go, v1.36): the name of the requester, and the times of conditions.
+// Models the fields that an API server sets in CertificateSigningRequests
+// (pkg/registry/certificates/certificates/strategy.go, v1.36): the requester's identity and the timestamps of
+// conditions.
 
-// signRequester says who asks for the certificate, whatever the object said.
+// setRequester overwrites the requester fields of a CSR with the authenticated user.
 func (q *request) signRequester(r *certificatesv1.CertificateSigningRequest) {
 	who := userOf(q.Request, q.server.release)
 	r.Spec.Username = who.Username
@@ -18,7 +19,7 @@ func (q *request) signRequester(r *certificatesv1.CertificateSigningRequest) {
 	r.Spec.Extra = extraAs[certificatesv1.ExtraValue](who.Extra)
 }
 
-// timeConditions fills in when a condition came, if the object does not say so.
+// defaultCSRConditionTimes fills in missing timestamps in a CSR's conditions.
 func (q *request) timeConditions(obj, old api.Object) {
 	r, ok := obj.(*certificatesv1.CertificateSigningRequest)
 	if !ok {

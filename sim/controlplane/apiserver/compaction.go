@@ -7,12 +7,13 @@ import (
 	"ksim/sim/raft"
 )
 
-// compactKey is the key by which API servers agree who compacts (apiserver pkg/storage/etcd3/compact.go, v0.36).
+// compactKey is the etcd key that API servers use to decide which of them compacts (apiserver
+// pkg/storage/etcd3/compact.go, v0.36).
 const compactKey = "compact_rev_key"
 
-// compact has etcd forget, each --etcd-compaction-interval, what was older at the time before: whoever of the API
-// servers gets the compare-and-swap through compacts to the revision that it saw an interval ago. Leaves out: physical
-// compaction's cost. A failed round is tried at the next interval.
+// runCompactor compacts etcd's history once per --etcd-compaction-interval. The API server that wins the
+// compare-and-swap compacts to the revision it saw one interval earlier. A failed round is retried at the next
+// interval. The cost of physical compaction is not modeled.
 func (s *Server) compact(p *sim.Proc) {
 	if s.options.compactionInterval == 0 {
 		return
@@ -25,7 +26,8 @@ func (s *Server) compact(p *sim.Proc) {
 	}
 }
 
-// compactOnce tries to be the one who compacts, and returns the key's version and the revision for the next time.
+// compactOnce runs one compaction round. It returns the version of compactKey and the revision to use in the next
+// round.
 func (s *Server) compactOnce(p *sim.Proc, client etcdClient, version, revision int64) (int64, int64) {
 	key := []byte(compactKey)
 	resp, err := client.Txn(p, &raft.TxnRequest{
@@ -44,7 +46,7 @@ func (s *Server) compactOnce(p *sim.Proc, client etcdClient, version, revision i
 		return 0, now
 	}
 	version++
-	if revision == 0 { // nothing known yet of an interval ago
+	if revision == 0 { // first round: there is no earlier revision to compact to
 		return version, now
 	}
 	if _, err := client.Compact(p, &raft.CompactionRequest{Revision: revision}, sim.Forever); err != nil {

@@ -16,13 +16,13 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models component statuses (pkg/registry/core/componentstatus, pkg/registry/core/rest/storage_core.go, v1.36): nothing
-// that is stored, but what this server finds when it asks for the health of its own machine's controller manager and
-// scheduler, and of its etcd servers. Leaves out: the plain HTTP ports that it asked up to v1.19.
+// Models ComponentStatuses (pkg/registry/core/componentstatus, pkg/registry/core/rest/storage_core.go, v1.36): they are
+// not stored, but computed by probing the controller manager and scheduler on the API server's own machine, and its
+// etcd servers. Leaves out: the plain HTTP ports that were probed up to v1.19.
 
 const (
-	componentProbeLimit = 20 * time.Second // validator.go probeTimeOut
-	// The minor release whose prober says of etcd only that it is ok (storage_core.go, v1.28).
+	componentProbeLimit = 20 * time.Second // probeTimeOut in upstream's validator.go
+	// etcdProberMinor is the first minor release that reports a healthy etcd as plain "ok" (storage_core.go, v1.28).
 	etcdServerProber = 28
 )
 

@@ -15,19 +15,20 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models what an API server passes on to a kubelet (pkg/registry/core/pod/rest/log.go, subresources.go, and
+// Models the requests that an API server proxies to a kubelet (pkg/registry/core/pod/rest/log.go, subresources.go, and
 // pkg/kubelet/client/kubelet_client.go, v1.36): logs, exec, attach and port-forward. Leaves out: Konnectivity.
 
-// kubeletDialTimeout is that of the transport to kubelets (apiserver pkg/server/egressselector, net.Dialer's in
-// transport/cache.go of client-go).
+// kubeletDialTimeout is the dial timeout for connections to kubelets (apiserver pkg/server/egressselector; the
+// net.Dialer in client-go transport/cache.go).
 const kubeletDialTimeout = 30 * time.Second
 
-// connects reports whether a subresource of pods opens a stream into one. That needs the right to create it.
+// isConnectSubresource reports whether a pod subresource opens a stream into the pod. Such requests are authorized with
+// the create verb.
 func connects(subresource string) bool {
 	return subresource == "exec" || subresource == "attach" || subresource == "portforward"
 }
 
-// passOn asks the kubelet of a pod's node.
+// proxyToKubelet forwards a log, exec, attach or portforward request to the kubelet on the pod's node.
 func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
 	obj, err := q.getObject(p)
 	if err != nil {
@@ -81,7 +82,8 @@ func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
 	return resp, nil
 }
 
-// containerOf returns the container that a request is for (validateContainer).
+// containerOf returns the container that a request targets, defaulting to a pod's only container (upstream's
+// validateContainer).
 func (q *request) containerOf(pod *corev1.Pod, name string) (string, error) {
 	var names []string
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
@@ -102,8 +104,8 @@ func (q *request) containerOf(pod *corev1.Pod, name string) (string, error) {
 		pod.Name, names))
 }
 
-// askKubelet returns a kubelet's answer. Until it comes, the messages of a stream are passed on in both directions.
-// --request-timeout applies neither to streams nor to commands (BasicLongRunningRequestCheck).
+// callKubelet sends a request to a kubelet and returns its response, relaying stream messages in both directions until
+// then. --request-timeout applies to neither streams nor exec (upstream's BasicLongRunningRequestCheck).
 func (q *request) askKubelet(p *sim.Proc, address, path string) (any, error) {
 	ask := &api.Request{Verb: api.Get, Path: path, User: "kube-apiserver-kubelet-client", Streams: q.Streams}
 	switch {
@@ -126,7 +128,7 @@ func (q *request) askKubelet(p *sim.Proc, address, path string) (any, error) {
 	return r.answer.Await(p, sim.Forever)
 }
 
-// relay passes a kubelet's messages on to a client.
+// streamRelay forwards a kubelet's stream messages to a client.
 type relay struct {
 	client *hardware.Call
 	answer *sim.Future[any]
@@ -138,7 +140,8 @@ func (r *relay) Message(msg any) { r.client.Send(msg) }
 // Ended implements hardware.Caller.
 func (r *relay) Ended(answer any, err error) { r.answer.Resolve(answer, err) }
 
-// kubeletOf is where a node's kubelet listens (GetConnectionInfo): the first of its addresses that is preferred.
+// kubeletAddress returns the host and port of a node's kubelet, using the node's first InternalIP (upstream's
+// GetConnectionInfo).
 func (q *request) kubeletOf(name string, p *sim.Proc) (string, error) {
 	nodes := q.server.newRequest(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: name, ResourceVersion: "0"})
 	obj, err := nodes.getObject(p)
@@ -154,7 +157,7 @@ func (q *request) kubeletOf(name string, p *sim.Proc) (string, error) {
 	return "", unreachable("no preferred addresses found; known addresses: []")
 }
 
-// unreachable is an error that says only what was met.
+// proxyError returns a 500 status error that has only a message.
 func unreachable(message string) error {
 	return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 500, Message: message}}
 }

@@ -17,46 +17,48 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models the API server's part in custom resources (apiextensions-apiserver pkg/apiserver/customresource_handler.go,
-// pkg/controller/status, establish, finalizer, v0.36): definitions are named, established, and deleted after their
-// objects. Rare resources have no watch cache, and a custom one gets it when a real client first asks for it. Leaves
-// out: conversion webhooks, the wait of five seconds that --apiserver-count asks for.
+// Models how an API server serves custom resources (apiextensions-apiserver pkg/apiserver/customresource_handler.go,
+// pkg/controller/status, establish, finalizer, v0.36): a CRD's names are accepted, it becomes established, and it is
+// deleted after its objects. Rarely used resources have no watch cache, and a custom resource gets one when a real
+// client first requests it. Leaves out: conversion webhooks, and the five-second delay that --apiserver-count causes.
 
-// custom is what an API server knows of custom resources.
+// crdState holds an API server's state for CRDs and custom resources.
 type custom struct {
 	registries map[schema.GroupResource]*registry
-	known      map[string]*knownDefinition // by the names of definitions
-	working    bool                        // on conditions and finalizers of definitions
-	again      bool                        // something changed meanwhile
-	watching   bool                        // etcd tells of each change of a definition
+	known      map[string]*knownDefinition // established CRDs by name
+	working    bool                        // the CRD controller loop is running
+	again      bool                        // a CRD has changed, so the controller loop must run again
+	watching   bool                        // an etcd watch on CRDs is open
 }
 
-// knownDefinition is a definition as it was last read, and the resources of its versions.
+// establishedCRD is a parsed CRD at a given revision, with the resources of its served versions.
 type knownDefinition struct {
 	revision   int64
 	definition *crd.Definition
 	resources  map[string]*api.Resource
 }
 
-// definitionRetry is how long a server waits when it could not bring a definition further (client-go workqueue's first
-// retries are quicker; chosen).
+// crdRetryDelay is how long the server waits before retrying a failed CRD sync. A heuristic: client-go's workqueue
+// starts with shorter delays.
 const definitionRetry = time.Second
 
-// initialNames is what two conditions say (naming_controller.go, establishing_controller.go).
+// initialNamesMessage is the message of a CRD's Established condition (naming_controller.go,
+// establishing_controller.go).
 const initialNames = "the initial names have been accepted"
 
-// instancePoll and instanceWait are how a finalizer waits for the end of a definition's objects (crd_finalizer.go).
+// instancePollInterval and instanceWaitTimeout control how the CRD finalizer waits for custom resources to be deleted
+// (crd_finalizer.go).
 const (
 	instancePoll = 5 * time.Second
 	instanceWait = time.Minute
 )
 
-// rareRegistry makes the storage of a resource that few clusters have objects of when it is first asked for.
+// rareRegistry creates the storage of a rarely used or custom resource on first use.
 func (s *Server) rareRegistry(r *api.Resource) *registry {
 	if r.Definition == nil {
 		g := &registry{client: s.newEtcdClient()}
 		s.registries[r] = g
-		if r == api.CustomResourceDefinitions { // another server may have left something undone
+		if r == api.CustomResourceDefinitions { // another API server may have left a CRD half-processed
 			s.careForDefinitions()
 		}
 		return g
@@ -72,7 +74,8 @@ func (s *Server) rareRegistry(r *api.Resource) *registry {
 	return g
 }
 
-// doRare runs a verb on a rare resource. What a custom one is, this server's definitions say, not who asks for it.
+// doRare handles a request for a rarely used or custom resource. For a custom resource, the server's own CRD takes
+// precedence over the definition in the request.
 func (q *request) doRare(p *sim.Proc) (*api.Response, error) {
 	if q.Resource.Definition != nil {
 		known, err := q.server.definition(p, q, q.Resource)
@@ -104,7 +107,7 @@ func (q *request) doRare(p *sim.Proc) (*api.Response, error) {
 	return resp, err
 }
 
-// writeDefinition changes a definition, and has the controllers look at it.
+// writeCRD handles a write to a CRD and triggers the CRD controllers.
 func (q *request) writeDefinition(p *sim.Proc) (resp *api.Response, err error) {
 	if q.Verb == api.Delete {
 		resp, err = q.deleteDefinition(p)
@@ -124,8 +127,8 @@ func (q *request) writeDefinition(p *sim.Proc) (resp *api.Response, err error) {
 	return resp, err
 }
 
-// watchDefinitions has the controllers look at the definitions after each change. The real ones always watch; here they
-// begin when a write has failed that etcd may still apply, so that other clusters do without this watch.
+// watchCRDs triggers the CRD controllers on every change to a CRD. The real controllers always watch. To save work,
+// ksim starts this watch only after a write has failed that etcd may still apply.
 func (s *Server) watchDefinitions() {
 	prefix := api.CustomResourceDefinitions.Prefix
 	s.registryOf(api.CustomResourceDefinitions).client.Watch(&raft.WatchRequest{Key: []byte(prefix),
@@ -138,10 +141,10 @@ func (s *Server) watchDefinitions() {
 	})
 }
 
-// definition returns what makes a custom resource; nil: nothing does (yet).
+// lookupCRD returns the established CRD of a custom resource, or nil if there is none yet.
 func (s *Server) definition(p *sim.Proc, q *request, r *api.Resource) (*knownDefinition, error) {
 	name := r.Plural + "." + r.GVK.Group
-	if c := s.catalog.definitions; q.Outside && c != nil && c.find("", name) != nil { // it needs no quorum
+	if c := s.catalog.definitions; q.Outside && c != nil && c.find("", name) != nil { // the informer cache works without etcd quorum
 		return s.establishedBy(name, c.find("", name).kv), nil
 	}
 	live := *q
@@ -153,14 +156,14 @@ func (s *Server) definition(p *sim.Proc, q *request, r *api.Resource) (*knownDef
 	return s.establishedBy(name, kv), nil
 }
 
-// establishedBy returns what a stored definition makes; nil: nothing (yet).
+// parseEstablishedCRD returns the parsed form of a stored CRD, or nil if it is not established.
 func (s *Server) establishedBy(name string, kv *raft.KeyValue) *knownDefinition {
 	if known := s.custom.known[name]; known != nil && known.revision == kv.ModRevision {
 		return known
 	}
 	d, _, err := crd.Read(s.decode(api.CustomResourceDefinitions, kv).(*unstructured.Unstructured))
 	if err != nil || !d.True(crd.Established) {
-		return nil // the server serves nothing that it cannot read
+		return nil // a CRD that is malformed or not established is not served
 	}
 	known := &knownDefinition{revision: kv.ModRevision, definition: d, resources: map[string]*api.Resource{}}
 	for i := range d.Spec.Versions {
@@ -175,7 +178,8 @@ func (s *Server) establishedBy(name string, kv *raft.KeyValue) *knownDefinition 
 	return known
 }
 
-// deleteDefinition marks a definition deleted, so that its objects go first; nil: it is marked already.
+// markCRDDeleted marks a CRD for deletion and adds the finalizer that removes its objects first. It returns a nil
+// response if the CRD is already marked.
 func (q *request) deleteDefinition(p *sim.Proc) (*api.Response, error) {
 	marked := false
 	obj, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
@@ -202,7 +206,7 @@ func (q *request) deleteDefinition(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: obj, Status: 200}, nil
 }
 
-// careForDefinitions has the controllers of definitions look at all of them.
+// syncCRDs starts the CRD controller loop, or makes a running loop do another pass.
 func (s *Server) careForDefinitions() {
 	c := &s.custom
 	c.again = true
@@ -227,11 +231,11 @@ func (s *Server) careForDefinitions() {
 	})
 }
 
-// careForDefinition does the next thing that a definition needs.
+// syncCRD advances a CRD by one step: accepting its names, establishing it or finalizing it.
 func (s *Server) careForDefinition(p *sim.Proc, u *unstructured.Unstructured, all []api.Object) error {
 	d, _, err := crd.Read(u)
 	if err != nil {
-		return nil // stored before it was checked
+		return nil // skip a CRD that was stored without validation
 	}
 	next := u.DeepCopy()
 	switch {
@@ -243,7 +247,7 @@ func (s *Server) careForDefinition(p *sim.Proc, u *unstructured.Unstructured, al
 	case !d.True(crd.NamesAccepted):
 		if taken := takenName(d, all); taken != "" {
 			if hasCondition(d, crd.NamesAccepted) {
-				return nil // said already
+				return nil // the name conflict is already reported in a condition
 			}
 			setCondition(next, s.now(), statement{crd.NamesAccepted, "False", "NamesConflict",
 				fmt.Sprintf("%q is already in use", taken)})
@@ -251,7 +255,7 @@ func (s *Server) careForDefinition(p *sim.Proc, u *unstructured.Unstructured, al
 			return s.updateDefinition(p, next)
 		}
 		names, _, _ := unstructured.NestedMap(u.Object, "spec", "names")
-		_ = unstructured.SetNestedMap(next.Object, names, "status", "acceptedNames") // cannot fail: it was read
+		_ = unstructured.SetNestedMap(next.Object, names, "status", "acceptedNames") // cannot fail: the CRD was just parsed
 		setCondition(next, s.now(), statement{crd.NamesAccepted, "True", "NoConflicts", "no conflicts found"})
 		setCondition(next, s.now(), statement{crd.Established, "False", "Installing", initialNames})
 	case !d.True(crd.Established):
@@ -273,7 +277,7 @@ func (s *Server) updateDefinition(p *sim.Proc, u *unstructured.Unstructured) err
 	return err
 }
 
-// takenName returns a name that another definition of the group has been given, "" if there is none.
+// conflictingName returns a name of d that another CRD in the same group already uses, or "".
 func takenName(d *crd.Definition, all []api.Object) string {
 	for _, obj := range all {
 		other, _, err := crd.Read(obj.(*unstructured.Unstructured))
@@ -294,7 +298,7 @@ func takenName(d *crd.Definition, all []api.Object) string {
 	return ""
 }
 
-// finalizeDefinition deletes a definition's objects, waits for their end and lets the definition go.
+// finalizeCRD deletes a CRD's objects, waits until they are gone and removes the CRD's finalizer.
 func (s *Server) finalizeDefinition(p *sim.Proc, u *unstructured.Unstructured, d *crd.Definition) error {
 	version := d.Preferred()
 	if d.True(crd.Established) && version != nil {
@@ -339,10 +343,10 @@ func hasCondition(d *crd.Definition, kind string) bool {
 	return slices.ContainsFunc(d.Status.Conditions, func(c crd.Condition) bool { return c.Type == kind })
 }
 
-// statement is what a condition says.
+// crdCondition holds the type, status, reason and message of a CRD condition.
 type statement struct{ kind, status, reason, message string }
 
-// setCondition sets a condition of a definition.
+// setCRDCondition adds or replaces a status condition of a CRD.
 func setCondition(u *unstructured.Unstructured, now metav1.Time, say statement) {
 	list, _, _ := unstructured.NestedSlice(u.Object, "status", "conditions")
 	condition := map[string]any{"type": say.kind, "status": say.status, "reason": say.reason, "message": say.message,

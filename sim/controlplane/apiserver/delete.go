@@ -14,12 +14,12 @@ import (
 	"ksim/sim/api"
 )
 
-// Models deletion (apiserver pkg/registry/generic/registry/store.go Delete, pkg/registry/rest/delete.go, v0.36; for
-// pods pkg/registry/core/pod/strategy.go, v1.36): grace, finalizers, propagation. Dependents are deleted by the garbage
-// collector, which is a controller. As in reality, a graceful deletion with zero seconds is two writes: the mark, and
-// the removal.
+// Models object deletion (apiserver pkg/registry/generic/registry/store.go Delete, pkg/registry/rest/delete.go, v0.36;
+// for pods pkg/registry/core/pod/strategy.go, v1.36): grace periods, finalizers and propagation policies. Dependents
+// are deleted separately by the garbage collector. As in a real cluster, a graceful deletion with a zero grace period
+// takes two writes: one sets the deletionTimestamp and one removes the object.
 
-// timeResolution is that of every time in the API.
+// timeResolution is the precision of API timestamps.
 const timeResolution = time.Second
 
 func mustSpecifyVersion() field.ErrorList {
@@ -42,9 +42,9 @@ func (q *request) deleteObject(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: obj, Status: 200}, nil
 }
 
-// remove marks the object deleted, or deletes it when nothing keeps it.
+// remove marks the object for deletion, or deletes it if no grace period or finalizer holds it.
 func (q *request) remove(p *sim.Proc) (api.Object, error) {
-	marked := false // by this request, with grace 0: the next write removes it
+	marked := false // this request marked the object with a zero grace period, so a second write must remove it
 	obj, err := q.update(p, "MarkedForDeletion", func(existing api.Object) (change, error) {
 		if err := q.checkPreconditions(existing); err != nil {
 			return change{}, err
@@ -63,14 +63,14 @@ func (q *request) remove(p *sim.Proc) (api.Object, error) {
 		}
 		return change{object: existing, remove: true}, nil
 	})
-	if apierrors.IsNotFound(err) { // somebody else was faster, which is what was wanted
+	if apierrors.IsNotFound(err) { // another client deleted the object first, which counts as success
 		return obj, nil
 	}
 	return final, err
 }
 
-// deletion says what a delete does to an object now. zero: it is marked deleted without grace and is to be removed
-// next.
+// planDeletion returns the change that a delete request makes to an object. removeNext is true if the object is marked
+// with a zero grace period and must be removed by a second write.
 func (q *request) deletion(existing api.Object) (c change, zero bool, err error) {
 	finalizers, changed := q.finalizersFor(existing)
 	keeps := len(finalizers) > 0
@@ -79,7 +79,7 @@ func (q *request) deletion(existing api.Object) (c change, zero bool, err error)
 		if graceful || !changed || !keeps {
 			return q.deletionAgain(existing, keeps)
 		}
-		next := api.Copy(existing) // the propagation policy of the last request counts
+		next := api.Copy(existing) // the latest request's propagation policy wins
 		next.SetFinalizers(finalizers)
 		return change{object: next}, false, nil
 	}
@@ -98,7 +98,7 @@ func (q *request) deletion(existing api.Object) (c change, zero bool, err error)
 	return change{object: next}, graceful && grace == 0 && !keeps, nil
 }
 
-// deletionAgain is a delete of what is being deleted: it can only shorten the grace.
+// planRepeatedDeletion handles a delete of an object that is already terminating. It can only shorten the grace period.
 func (q *request) deletionAgain(existing api.Object, keeps bool) (c change, zero bool, err error) {
 	old := existing.GetDeletionGracePeriodSeconds()
 	_, graceful := existing.(*corev1.Pod)
@@ -114,7 +114,7 @@ func (q *request) deletionAgain(existing api.Object, keeps bool) (c change, zero
 	grace := max(*q.GracePeriodSeconds, 0)
 	next := api.Copy(existing)
 	at := metav1.NewTime(existing.GetDeletionTimestamp().Add(time.Duration(grace-*old) * time.Second))
-	if at.Time.Before(q.server.process.Machine().Clock().Now()) { // the grace has run out already: not into the past
+	if at.Time.Before(q.server.process.Machine().Clock().Now()) { // the shorter grace period has already expired; do not set a deletionTimestamp in the past
 		at, grace = q.server.now(), min(grace, 1)
 	}
 	next.SetDeletionTimestamp(&at)
@@ -122,7 +122,8 @@ func (q *request) deletionAgain(existing api.Object, keeps bool) (c change, zero
 	return change{object: next}, grace == 0 && !keeps, nil
 }
 
-// podGrace is the effective grace: what was asked for, else the pod's own; none for a pod that no kubelet will stop.
+// podGracePeriod returns the effective grace period in seconds: the requested one, or else the pod's own. It is 0 for
+// an unscheduled or terminal pod, which no kubelet needs to stop.
 func podGrace(pod *corev1.Pod, wanted *int64) int64 {
 	var grace int64
 	switch {
@@ -149,8 +150,8 @@ func markDeleted(obj api.Object, now metav1.Time, grace int64) {
 	}
 }
 
-// finalizersFor returns the finalizers that the object has once the propagation policy is written down
-// (store.go deletionFinalizersForGarbageCollection), and whether that changes them.
+// finalizersFor returns the object's finalizers after applying the request's propagation policy, and whether they
+// changed (store.go deletionFinalizersForGarbageCollection).
 func (q *request) finalizersFor(obj api.Object) (finalizers []string, changed bool) {
 	old := obj.GetFinalizers()
 	if !q.server.options.enableGC || q.Resource == api.Events {
@@ -176,7 +177,7 @@ func (q *request) finalizersFor(obj api.Object) (finalizers []string, changed bo
 	return finalizers, !slices.Equal(finalizers, old)
 }
 
-// deleteCollection deletes what a list finds, one after the other.
+// deleteCollection lists the matching objects and deletes them one at a time.
 func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 	list := *q
 	list.Request = &api.Request{Verb: api.List, Resource: q.Resource, Namespace: q.Namespace,
@@ -204,7 +205,7 @@ func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Items: found.Items, ResourceVersion: found.ResourceVersion, Status: 200}, nil
 }
 
-// deleteNamespace begins the end of a namespace; the namespace controller empties it and then finalizes it
+// deleteNamespace marks a Namespace as Terminating. The namespace controller then empties and finalizes it
 // (pkg/registry/core/namespace/storage/storage.go Delete).
 func (q *request) deleteNamespace(p *sim.Proc) (*api.Response, error) {
 	obj, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
@@ -234,7 +235,7 @@ func (q *request) deleteNamespace(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: obj, Status: 200}, nil
 }
 
-// finalizeNamespace sets a namespace's finalizers; the last one gone, it goes too.
+// finalizeNamespace updates a Namespace's spec.finalizers, and deletes a terminating Namespace once none remain.
 func (q *request) finalizeNamespace(p *sim.Proc) (*api.Response, error) {
 	body, ok := q.Object.(*corev1.Namespace)
 	if !ok || q.Resource != api.Namespaces {

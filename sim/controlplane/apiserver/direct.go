@@ -10,24 +10,24 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models watches of resources without a watch cache (apiserver pkg/storage/etcd3/watcher.go, v0.36): Events, which are
-// never cached (pkg/kubeapiserver/default_storage_factory_builder.go, DefaultWatchCacheSizes), and everything with
-// --watch-cache=false. Each is a watch of its own at etcd. Leaves out: nothing that shows.
+// Models watches on resources without a watch cache (apiserver pkg/storage/etcd3/watcher.go, v0.36): Events, which are
+// never cached (pkg/kubeapiserver/default_storage_factory_builder.go, DefaultWatchCacheSizes), and all resources with
+// --watch-cache=false. Each such watch has its own etcd watch. Leaves out: nothing that clients can observe.
 
-// directWatch is a client's watch with one at etcd behind it.
+// directWatch is a client watch that is backed by its own etcd watch.
 type directWatch struct {
 	*watcher
 	server *Server
 	client etcdClient
-	from   int64 // events after this revision
+	from   int64 // only events after this revision are sent
 	prefix string
 	cancel func()
 	timer  sim.Timer
 }
 
-// watchDirectly opens a watch at etcd, after the whole state has been sent if the client names no revision.
+// watchDirectly opens an etcd watch for a client. If the client gave no revision, it first sends the current state.
 func (q *request) watchDirectly(w *watcher, from int64) {
-	// The watcher looks at what comes as it would at what a cache of the resource is told; nothing is in this one.
+	// An empty placeholder cache lets the watcher filter events as it would for a cached resource.
 	w.cache = &watchCache{server: q.server, resource: q.Resource}
 	w.cache.watchers.init(w.cache)
 	d := &directWatch{watcher: w, server: q.server, client: q.client, from: from, prefix: q.keyPrefix(w.scope)}
@@ -47,7 +47,7 @@ func (q *request) watchDirectly(w *watcher, from int64) {
 			return
 		}
 		q.sendItems(w, resp.Items)
-		d.from, _ = parseRevision(resp.ResourceVersion) // cannot fail: this server has made it
+		d.from, _ = parseRevision(resp.ResourceVersion) // cannot fail: this server formatted the revision
 		d.open()
 	})
 }
@@ -107,7 +107,7 @@ func (d *directWatch) stop() {
 	}
 }
 
-// end closes the watch: regularly, or after telling the client what went wrong.
+// end closes the watch, first sending an Error event if err is not nil.
 func (d *directWatch) end(err error) {
 	d.stop()
 	if err != nil {
@@ -116,7 +116,7 @@ func (d *directWatch) end(err error) {
 	d.call.Reply(&api.Response{Status: 200})
 }
 
-// sendItems tells a watcher of objects that are there when it begins.
+// sendInitialEvents sends an Added event for each object that exists when a watch starts.
 func (q *request) sendItems(w *watcher, items []api.Object) {
 	if q.SkipInitialEvents {
 		return

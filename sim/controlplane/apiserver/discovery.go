@@ -13,22 +13,23 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models how a server knows what it serves (apiextensions-apiserver
-// pkg/apiserver/customresource_discovery_controller.go, kube-aggregator pkg/apiserver/handler_discovery.go, v0.36):
-// from informers of CustomResourceDefinitions and APIServices, so discovery works without etcd. Leaves out: these
-// informers before the first client has asked, and the list of paths at /.
+// Models how an API server tracks what it serves (apiextensions-apiserver
+// pkg/apiserver/customresource_discovery_controller.go, kube-aggregator pkg/apiserver/handler_discovery.go, v0.36): it
+// uses informers on CRDs and APIServices, so discovery works without etcd. Leaves out: running these informers before
+// the first discovery request, and the list of paths at /.
 
-// firstList is how long the first client waits for such an informer. chosen.
+// informerSyncTimeout is how long the first client waits for a lazily started informer to sync. It is a heuristic with
+// no upstream equivalent.
 const firstList = time.Second
 
-// catalog is what the server knows of what it serves. Each part is made when a client first needs it.
+// discoveryState holds the data that the server needs for API discovery. Each part is created on first use.
 type catalog struct {
 	builtin                  *discovery.Catalog
 	definitions, apiServices *watchCache
 }
 
-// whenListed starts an informer if it does not run yet, and calls next when it has listed its resource or has taken too
-// long for that.
+// whenListed starts an informer if necessary, and calls next once it has completed its initial list or
+// informerSyncTimeout has passed.
 func (s *Server) whenListed(informer **watchCache, r *api.Resource, next func()) {
 	if *informer == nil {
 		*informer = newWatchCache(s, r, s.newEtcdClient())
@@ -49,7 +50,7 @@ func (s *Server) whenListed(informer **watchCache, r *api.Resource, next func())
 	next()
 }
 
-// discover answers with the server's release and its custom resources.
+// discover responds with the server's release and its custom resources.
 func (s *Server) discover(call *hardware.Call) {
 	s.whenListed(&s.catalog.definitions, api.CustomResourceDefinitions, func() {
 		call.Reply(&api.Response{Status: 200, Release: s.release,
@@ -57,7 +58,7 @@ func (s *Server) discover(call *hardware.Call) {
 	})
 }
 
-// customResources returns every served version of every established definition.
+// customResources returns every served version of every established CRD.
 func (s *Server) customResources() []*api.Resource {
 	var all []*api.Resource
 	c := s.catalog.definitions
@@ -72,7 +73,7 @@ func (s *Server) customResources() []*api.Resource {
 	return all
 }
 
-// serveDiscovery answers with a document of discovery.
+// serveDiscovery responds with a discovery document.
 func (s *Server) serveDiscovery(call *hardware.Call, r *api.Request, t discovery.Target) {
 	c := &s.catalog
 	if c.builtin == nil {
@@ -92,13 +93,13 @@ func (s *Server) serveDiscovery(call *hardware.Call, r *api.Request, t discovery
 	})
 }
 
-// remoteServices returns the APIServices that name another server.
+// remoteServices returns the APIServices that delegate to an aggregated API server.
 func (s *Server) remoteServices(p *sim.Proc) []discovery.Service {
 	var services []discovery.Service
 	c := s.catalog.apiServices
 	for _, key := range sortedKeys(c.objects) {
 		v := c.get(key)
-		if v == nil { // deleted while this waited for another one's Service
+		if v == nil { // the APIService was deleted while an earlier iteration was blocked
 			continue
 		}
 		u := c.object(v).(*unstructured.Unstructured)

@@ -1,18 +1,18 @@
-// Package apiserver models kube-apiserver: the REST verbs on stored objects, discovery, RBAC, admission, the watch
-// cache of each resource, health, the kubernetes Service's endpoints, compaction, start-up and termination.
+// Package apiserver models kube-apiserver: the REST verbs on stored objects, discovery, RBAC, admission, per-resource
+// watch caches, health checks, the endpoints of the kubernetes Service, etcd compaction, startup and shutdown.
 //
-// It leaves out: authentication other than by certificates and tokens, authorization of the system's own components,
-// priority and fairness and limits of requests in flight, aggregation, snapshots of the watch cache, and the processor
-// time that a request takes.
+// It leaves out authentication other than by certificates and tokens, authorization of the system's own components,
+// priority and fairness, in-flight request limits, API aggregation other than for metrics.k8s.io, watch cache snapshots
+// and the CPU time of requests.
 //
-// What always holds: the objects are in etcd and nowhere else; a write is acknowledged when etcd has committed it; of
-// two writers of one version one gets a conflict; a watch delivers every change of what it selects, in the order of
-// revisions, without gaps, or says 410; objects handed out are shared and never change; each write that happens is told
-// to the trace once, with the request that caused it.
+// Invariants: objects are stored only in etcd; a write is acknowledged only after etcd has committed it; if two clients
+// update the same version, one gets a conflict; a watch delivers every matching change in revision order without gaps,
+// or fails with 410; returned objects are shared and immutable; and each successful write is recorded in the trace
+// once, with the request that caused it.
 //
-// It is driven by requests (hardware.Call with an *api.Request, answered with an *api.Response or an error), by etcd's
-// watch responses, and by processes for what runs by itself.
+// The server is driven by requests (a hardware.Call with an *api.Request, answered with an *api.Response or an error),
+// by etcd's watch responses, and by its own background processes.
 //
-// Start reading at Server.run for the life of the process, request.go for a request's way, then watchCache and
+// Start reading at Server.run for the process lifecycle and request.go for the path of a request, then watchCache and
 // storage.go.
 package apiserver

@@ -18,24 +18,24 @@ import (
 
 // Models the controller of the kubernetes Service and its lease reconciler
 // (pkg/controlplane/controller/kubernetesservice, pkg/controlplane/reconcilers/lease.go, v1.36): each API server renews
-// its own key with a TTL, and the endpoints are built from the existing keys.
+// its own etcd key with a TTL, and the Service's endpoints are built from the existing keys.
 
 const (
 	masterLeases     = "/registry/masterleases/"
 	peerLeases       = "/registry/peerserverleases/"
-	endpointInterval = 10 * time.Second // pkg/controlplane/apiserver/config.go DefaultEndpointReconcilerInterval
-	endpointTTL      = 15 * time.Second // DefaultEndpointReconcilerTTL
+	endpointInterval = 10 * time.Second // DefaultEndpointReconcilerInterval in pkg/controlplane/apiserver/config.go
+	endpointTTL      = 15 * time.Second // upstream's DefaultEndpointReconcilerTTL
 	serviceName      = "kubernetes"
 )
 
 type endpointReconciler struct {
 	server  *Server
 	stopped bool
-	busy    bool // a round is under way: leaving waits for it
+	busy    bool // a reconciliation is in progress; shutdown waits for it
 	free    sim.Signal
 }
 
-// run takes a stale key of its own away, waits until the server is ready, and then reconciles each interval.
+// run waits until the server is ready and then reconciles the endpoints once per endpointInterval.
 func (e *endpointReconciler) run(p *sim.Proc) {
 	s := e.server
 	if s.options.endpointReconciler == "none" {
@@ -57,21 +57,22 @@ func (e *endpointReconciler) round(p *sim.Proc) {
 	}
 	e.busy = true
 	if e.ensureService(p) == nil && e.server.refresh(p, masterLeases+e.server.options.advertiseAddress) == nil {
-		_ = e.reconcile(p) // the next round tries again
+		_ = e.reconcile(p) // a failure is retried in the next interval
 	}
 	e.busy = false
 	e.free.Broadcast()
 }
 
-// keepPeerLease renews the key by which other API servers find this one (reconcilers/peer_endpoint_lease.go).
+// runPeerLease periodically renews the etcd key through which other API servers find this one
+// (reconcilers/peer_endpoint_lease.go).
 func (s *Server) keepPeerLease(p *sim.Proc) {
 	for s.release.Minor >= peersSince && !s.terminating {
-		_ = s.refresh(p, peerLeases+s.machineName) // the next round tries again
+		_ = s.refresh(p, peerLeases+s.machineName) // a failure is retried in the next interval
 		p.Sleep(endpointInterval)
 	}
 }
 
-// refresh puts a key anew, with a lease of its own. Its value is an Endpoints object with the server's address.
+// renewLeaseKey writes key with a new etcd lease. The value is an Endpoints object with the server's address.
 func (s *Server) refresh(p *sim.Proc, key string) error {
 	if s.advertised == nil {
 		value, err := api.Encode(&corev1.Endpoints{Subsets: []corev1.EndpointSubset{{
@@ -89,7 +90,7 @@ func (s *Server) refresh(p *sim.Proc, key string) error {
 	return err
 }
 
-// addresses lists the API servers that have a key, sorted.
+// addresses returns the sorted IPs of the API servers that have a master lease.
 func (e *endpointReconciler) addresses(p *sim.Proc) ([]string, error) {
 	s := e.server
 	resp, err := s.etcd.Range(p, &raft.RangeRequest{Key: []byte(masterLeases), RangeEnd: prefixEnd(masterLeases)},
@@ -109,8 +110,8 @@ func (e *endpointReconciler) addresses(p *sim.Proc) ([]string, error) {
 	return ips, nil
 }
 
-// reconcile sets the endpoints to the living API servers. An empty list is refused; from v1.28 on, a server that
-// leaves writes it.
+// reconcile sets the kubernetes Service's endpoints to the live API servers. It does not write an empty list, except,
+// since v1.28, when this server is shutting down.
 func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 	ips, err := e.addresses(p)
 	if err != nil || len(ips) == 0 && !(e.stopped && e.server.release.LastEndpointRemoved) {
@@ -183,8 +184,8 @@ func (e *endpointReconciler) writeSlice(p *sim.Proc, ips []string) error {
 	return e.write(p, api.EndpointSlices, next)
 }
 
-// write creates an object, or updates it if it has a resourceVersion. That comes from the cache: a cache that is behind
-// costs a conflict, and another try in the next round.
+// write creates an object, or updates it if it has a resourceVersion. That version comes from the watch cache, so a
+// stale cache causes a conflict and a retry in the next interval.
 func (e *endpointReconciler) write(p *sim.Proc, r *api.Resource, next api.Object) error {
 	request := &api.Request{Verb: api.Create, Resource: r, Namespace: next.GetNamespace(), Object: next}
 	if next.GetResourceVersion() != "" {
@@ -196,7 +197,8 @@ func (e *endpointReconciler) write(p *sim.Proc, r *api.Resource, next api.Object
 	return nil
 }
 
-// lookup returns an object from the cache, or from etcd if there is no cache; nil if there is none.
+// lookup returns an object from the watch cache, or from etcd if there is no ready cache. It returns nil if the object
+// does not exist.
 func (s *Server) lookup(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error) {
 	if c := s.registryOf(r).cache; c != nil && c.ready {
 		if v := c.find(namespace, name); v != nil {
@@ -214,7 +216,7 @@ func (s *Server) lookup(p *sim.Proc, r *api.Resource, namespace, name string) (a
 	return resp.Object, nil
 }
 
-// ensureService makes the kubernetes Service, with the first address of the range.
+// ensureService creates the kubernetes Service with the first IP of the Service range, if it is missing.
 func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 	s := e.server
 	is, err := s.lookup(p, api.Services, metav1.NamespaceDefault, serviceName)
@@ -234,13 +236,13 @@ func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 				IPFamilyPolicy: ptr.To(corev1.IPFamilyPolicySingleStack),
 				Ports: []corev1.ServicePort{{Name: "https", Port: 443, Protocol: corev1.ProtocolTCP,
 					TargetPort: targetPort(s.options.securePort)}}}}})
-	if apierrors.IsAlreadyExists(err) || apierrors.IsInvalid(err) { // another API server makes it
+	if apierrors.IsAlreadyExists(err) || apierrors.IsInvalid(err) { // another API server is creating the Service
 		err = nil
 	}
 	return err
 }
 
-// leave takes the server out of the endpoints.
+// removeSelf removes this server from the kubernetes Service's endpoints during shutdown.
 func (e *endpointReconciler) leave(p *sim.Proc) {
 	e.stopped = true
 	e.server.hook(p, "leave endpoints", func(p *sim.Proc) {
@@ -248,7 +250,7 @@ func (e *endpointReconciler) leave(p *sim.Proc) {
 			e.free.Wait(p, sim.Forever)
 		}
 		if e.server.forget(p, masterLeases+e.server.options.advertiseAddress) == nil {
-			_ = e.reconcile(p) // nobody is left to try again
+			_ = e.reconcile(p) // best effort: the server is exiting and cannot retry
 		}
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"ksim/sim/raft"
 )
 
-// eventLeases hands out the etcd leases that Events are stored with, and uses each for a minute
-// (apiserver pkg/storage/etcd3/lease_manager.go, v0.36).
+// eventLeases provides the etcd leases that expire Events, reusing each lease for a minute (apiserver
+// pkg/storage/etcd3/lease_manager.go, v0.36).
 type eventLeases struct {
 	server  *Server
 	id      int64
@@ -16,10 +16,11 @@ type eventLeases struct {
 	expires sim.Time
 }
 
-// maxLeaseUses is how many objects share a lease (lease_manager.go defaultLeaseMaxObjectCount).
+// maxLeaseUses is the maximum number of objects that share one etcd lease (lease_manager.go
+// defaultLeaseMaxObjectCount).
 const maxLeaseUses = 1000
 
-// get returns a lease that lives for at least --event-ttl.
+// get returns the ID of an etcd lease that lasts at least --event-ttl.
 func (l *eventLeases) get(p *sim.Proc, q *request) (int64, error) {
 	ttl := l.server.options.eventTTL
 	now := p.Now()
@@ -27,7 +28,7 @@ func (l *eventLeases) get(p *sim.Proc, q *request) (int64, error) {
 		l.used++
 		return l.id, nil
 	}
-	// It lives longer by the time that it is reused, at most a twentieth of the TTL.
+	// Extend the lease by its reuse period, which is capped at 5% of the TTL.
 	ttl += min(time.Duration(l.server.options.leaseReuse)*time.Second, ttl/20)
 	resp, err := q.client.LeaseGrant(p, &raft.LeaseGrantRequest{TTL: int64(ttl / time.Second)}, q.within())
 	if err != nil {

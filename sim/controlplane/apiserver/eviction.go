@@ -16,17 +16,18 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the eviction subresource (pkg/registry/core/pod/storage/eviction.go, v1.36): a delete that a
-// PodDisruptionBudget can refuse.
+// Models the eviction subresource (pkg/registry/core/pod/storage/eviction.go, v1.36): a pod deletion that a
+// PodDisruptionBudget can reject.
 
 const (
-	// evictionTries and evictionPause: EvictionsRetry.
+	// evictionTries and evictionPause mirror upstream's EvictionsRetry backoff.
 	evictionTries = 20
 	evictionPause = 500 * time.Millisecond
-	// maxDisruptedPods is how many evictions may wait for the controller (MaxDisruptedPodSize).
+	// maxDisruptedPods is the maximum number of evictions that the disruption controller has not yet confirmed
+	// (upstream's MaxDisruptedPodSize).
 	maxDisruptedPods = 2000
 	evictionRefused  = "Cannot evict pod as it would violate the pod's disruption budget."
-	// evictionRetry is the Retry-After of refusals that pass by themselves, in seconds.
+	// evictionRetryAfterSeconds is the Retry-After value of transient eviction errors.
 	evictionRetry = 10
 )
 
@@ -42,7 +43,7 @@ func (q *request) evict(p *sim.Proc) (*api.Response, error) {
 	if eviction.DeleteOptions != nil {
 		options = *eviction.DeleteOptions
 	}
-	q.DryRun = q.DryRun || len(options.DryRun) > 0 // kubectl drain says it in the body (propagateDryRun)
+	q.DryRun = q.DryRun || len(options.DryRun) > 0 // kubectl drain sets dry run in the body (upstream's propagateDryRun)
 	e := &evicting{request: q, options: options}
 	if err := e.run(p); err != nil {
 		return nil, err
@@ -50,7 +51,7 @@ func (q *request) evict(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Status: 201}, nil
 }
 
-// evicting is one eviction.
+// evictionRequest is the state of one eviction in progress.
 type evicting struct {
 	*request
 	options metav1.DeleteOptions
@@ -77,7 +78,7 @@ func (e *evicting) run(p *sim.Proc) error {
 	if err != nil {
 		return err
 	}
-	guarded := false // the pod must not have changed meanwhile
+	guarded := false // if set, the delete requires that the pod is unchanged since it was read
 	if pdb != nil {
 		guarded = e.unhealthyMayGo(pdb)
 		if !guarded {
@@ -108,7 +109,7 @@ func (e *evicting) readPod(p *sim.Proc) error {
 	return nil
 }
 
-// ignoresBudget reports whether the pod costs no availability.
+// canIgnorePDB reports whether evicting the pod cannot reduce availability, so that its PDB need not be checked.
 func (e *evicting) ignoresBudget() bool {
 	release := e.server.release
 	switch e.pod.Status.Phase {
@@ -120,7 +121,7 @@ func (e *evicting) ignoresBudget() bool {
 	return release.EvictionIgnoresPending && e.pod.DeletionTimestamp != nil
 }
 
-// budget finds the one budget of the pod, nil if there is none. Errors: there are several.
+// findPDB returns the PDB that selects the pod, or nil if there is none. It returns an error if several do.
 func (e *evicting) budget(p *sim.Proc) (*policyv1.PodDisruptionBudget, error) {
 	list := e.server.newRequest(&api.Request{Verb: api.List, Resource: api.PodDisruptionBudgets, Namespace: e.Namespace,
 		User: loopbackUser, UserAgent: e.UserAgent})
@@ -149,7 +150,7 @@ func (e *evicting) budget(p *sim.Proc) (*policyv1.PodDisruptionBudget, error) {
 	return budget, nil
 }
 
-// unhealthyMayGo reports whether the pod is unready and may go without being counted.
+// canEvictUnhealthy reports whether the pod is unready and can be evicted without using up a disruption.
 func (e *evicting) unhealthyMayGo(pdb *policyv1.PodDisruptionBudget) bool {
 	for i := range e.pod.Status.Conditions {
 		if c := &e.pod.Status.Conditions[i]; c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
@@ -166,12 +167,12 @@ func (e *evicting) unhealthyMayGo(pdb *policyv1.PodDisruptionBudget) bool {
 	return pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy && pdb.Status.DesiredHealthy > 0
 }
 
-// decrement takes one disruption from the budget, or says why there is none.
+// decrement consumes one of the PDB's allowed disruptions, or returns an error if none is available.
 func (e *evicting) decrement(p *sim.Proc, pdb *policyv1.PodDisruptionBudget) error {
 	q := e.server.newRequest(&api.Request{Verb: api.Update, Resource: api.PodDisruptionBudgets, Subresource: "status",
 		Namespace: pdb.Namespace, Name: pdb.Name, User: loopbackUser})
 	q.deadline, q.cause = e.deadline, e.cause
-	// GuaranteedUpdate stands for the conflicts and retries of the real one, which reads the budget again each time.
+	// This guaranteed update replaces upstream's conflict retry loop, which rereads the PDB each time.
 	_, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
 		old := existing.(*policyv1.PodDisruptionBudget)
 		if err := e.refusal(old); err != nil {
@@ -194,7 +195,8 @@ func (e *evicting) decrement(p *sim.Proc, pdb *policyv1.PodDisruptionBudget) err
 	return err
 }
 
-// tellRefused puts a refusal into the trace. Who is refused asks again and again: the story has it once.
+// emitRefusal records a refused eviction in the trace. Clients retry repeatedly, so only a pod's first refusal is a
+// story-level event.
 func (e *evicting) tellRefused(pdb *policyv1.PodDisruptionBudget) {
 	event := sim.Event{Level: sim.Story, Reason: "EvictionRefused", Machine: e.Machine, Component: e.component(),
 		Object: api.EventName(e.pod), Related: api.EventName(pdb), Cause: e.cause,
@@ -208,7 +210,7 @@ func (e *evicting) tellRefused(pdb *policyv1.PodDisruptionBudget) {
 	}
 }
 
-// refusal says why a budget allows no disruption now, nil if it does.
+// checkPDB returns the error for a PDB that currently allows no disruption, or nil.
 func (e *evicting) refusal(pdb *policyv1.PodDisruptionBudget) error {
 	group := schema.GroupResource{Group: "policy", Resource: "poddisruptionbudget"}
 	status := &pdb.Status
@@ -240,7 +242,8 @@ func (e *evicting) refusal(pdb *policyv1.PodDisruptionBudget) error {
 	return err
 }
 
-// tooManyRequests is a refusal that passes: the controller has not looked yet, or the pod has changed.
+// pdbPendingError returns the transient 429 error used when the disruption controller has not yet processed the PDB or
+// the pod has changed.
 func tooManyRequests(budget string) error {
 	err := apierrors.NewTooManyRequests(evictionRefused, evictionRetry)
 	err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause,
@@ -248,8 +251,8 @@ func tooManyRequests(budget string) error {
 	return err
 }
 
-// updateDisruptionAllowed is pdbhelper.UpdateDisruptionAllowedCondition for a budget that is used up
-// (component-helpers apps/poddisruptionbudget/helpers.go).
+// updateDisruptionAllowed sets the DisruptionAllowed condition of an exhausted PDB, like
+// UpdateDisruptionAllowedCondition in component-helpers apps/poddisruptionbudget/helpers.go.
 func (s *Server) updateDisruptionAllowed(pdb *policyv1.PodDisruptionBudget) {
 	c := metav1.Condition{Type: policyv1.DisruptionAllowedCondition, Status: metav1.ConditionFalse,
 		Reason: policyv1.InsufficientPodsReason, ObservedGeneration: pdb.Status.ObservedGeneration,
@@ -266,7 +269,8 @@ func (s *Server) updateDisruptionAllowed(pdb *policyv1.PodDisruptionBudget) {
 	pdb.Status.Conditions = append(pdb.Status.Conditions, c)
 }
 
-// delete marks the pod as a target of disruption and deletes it. guarded: only if it is still what was read.
+// delete sets the pod's DisruptionTarget condition and deletes it. If guarded is set, it fails if the pod has changed
+// since it was read.
 func (e *evicting) delete(p *sim.Proc, guarded bool) error {
 	del := *e.request
 	r := *e.Request

@@ -18,8 +18,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// fakeEtcd is a store that answers as etcd does while nothing is wrong, for the tests of this package that are not
-// about etcd.
+// fakeEtcd is an in-memory store that behaves like a healthy etcd, for tests that do not exercise etcd itself.
 type fakeEtcd struct {
 	kernel   *sim.Kernel
 	revision int64
@@ -28,9 +27,9 @@ type fakeEtcd struct {
 	history  []raft.Event
 	watches  []*fakeWatch
 	leases   int64
-	frozen   bool // answers nothing, as without quorum
+	frozen   bool // if set, no request gets a response, as when quorum is lost
 	requests int
-	turned   []int // how far clients were to turn
+	turned   []int // the arguments of all calls to AdvanceRoundRobin
 }
 
 type fakeWatch struct {
@@ -53,7 +52,7 @@ func newFakeEtcd(k *sim.Kernel) *fakeEtcd {
 
 func (e *fakeEtcd) connect(s *Server) etcdClient { return &fakeClient{e, s.scope} }
 
-// wait takes the time of a request, or all of within when nobody answers.
+// wait sleeps for the request latency, or until the timeout if the store is frozen.
 func (c *fakeClient) wait(p *sim.Proc, within time.Duration) error {
 	c.etcd.requests++
 	if c.etcd.frozen {
@@ -91,7 +90,7 @@ func (e *fakeEtcd) inRange(key, end []byte) []string {
 		return []string{string(key)}
 	}
 	var keys []string
-	for k := range e.keys { // any order: sorted below
+	for k := range e.keys { // any order: the keys are sorted below
 		if k >= string(key) && k < string(end) {
 			keys = append(keys, k)
 		}
@@ -223,7 +222,7 @@ func (c *fakeClient) RequestProgress() {
 	}
 }
 
-// fail ends all watches with an error, as a member without a leader does.
+// failWatches cancels all watches with an error, as an etcd member without a leader does.
 func (e *fakeEtcd) failWatches(compacted int64) {
 	watches := slices.Clone(e.watches)
 	e.watches = nil
@@ -232,7 +231,7 @@ func (e *fakeEtcd) failWatches(compacted int64) {
 	}
 }
 
-// bench is one API server on cp-1 with a store, and a client on worker-1.
+// fixture is a test setup with one API server on cp-1, a fake etcd and a client on worker-1.
 type bench struct {
 	t       testing.TB
 	k       *sim.Kernel
@@ -272,20 +271,20 @@ func (b *bench) start(argv ...string) {
 	})
 }
 
-// ready lets the server start up.
+// waitReady runs the simulation until the server has started, and requires that it is ready.
 func (b *bench) ready() *bench {
 	b.run(6 * time.Second)
 	require.True(b.t, b.server.View().(*View).Ready(), "the server is ready after six seconds")
 	return b
 }
 
-// run lets time pass.
+// run advances the simulation by d.
 func (b *bench) run(d time.Duration) {
 	b.t.Helper()
 	require.NoError(b.t, b.k.RunUntil(b.k.Now().Add(d)))
 }
 
-// do runs body as a process of the user and lets it end.
+// do runs body in the client's process and waits for it to finish.
 func (b *bench) do(body func(p *sim.Proc)) {
 	b.t.Helper()
 	done := false
@@ -302,14 +301,14 @@ func (b *bench) do(body func(p *sim.Proc)) {
 	b.t.Fatal("the test's process does not end")
 }
 
-// request is Do for the tests.
+// request sends a request through the test client and waits for the response.
 func (b *bench) request(r *api.Request) (resp *api.Response, err error) {
 	b.t.Helper()
 	b.do(func(p *sim.Proc) { resp, err = b.client.Do(p, r) })
 	return resp, err
 }
 
-// raw sends a request without the retries of client-go.
+// rawRequest sends a request without client-go's retries.
 func (b *bench) raw(r *api.Request) (resp *api.Response, err error) {
 	b.t.Helper()
 	r.User = "kubernetes-admin"
@@ -346,7 +345,7 @@ func (b *bench) bind(pod, node string) error {
 	return err
 }
 
-// watch opens a watch and collects what comes.
+// watch opens a watch and records its events.
 func (b *bench) watch(r *api.Request) *collected {
 	r.Verb = api.Watch
 	c := &collected{}
@@ -363,7 +362,7 @@ type collected struct {
 	cancel  api.Cancel
 }
 
-// strings tells the events: ADDED web-1.
+// strings formats the recorded events, as in "ADDED web-1".
 func (c *collected) strings() []string {
 	var all []string
 	for _, ev := range c.events {

@@ -19,11 +19,11 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// Models selection by labels and fields (pkg/registry/*/strategy.go and pkg/apis/*/v1/conversion.go, v1.36).
+// Models label and field selectors (pkg/registry/*/strategy.go and pkg/apis/*/v1/conversion.go, v1.36).
 
-// filter is what of a resource a list or watch wants to see, beyond the scope that finds it.
+// selectorFilter holds the label and field requirements of a list or watch that its scopeKey does not cover.
 type filter struct {
-	labels labels.Selector // nil: everything
+	labels labels.Selector // nil matches every object
 	fields []fieldRequirement
 }
 
@@ -33,8 +33,8 @@ type fieldRequirement struct {
 	not    bool
 }
 
-// newFilter takes a request's selectors apart. What names one namespace, object or node narrows the scope instead.
-// Errors: 400 for a field that cannot be selected by.
+// newFilter splits a request's selectors into a scope, for an exact namespace, name or node, and a filter for the rest.
+// It returns a 400 error for an unsupported field.
 func newFilter(r *api.Request) (f filter, scope scopeKey, err error) {
 	scope = scopeKey{namespace: r.Namespace, name: r.Name}
 	if r.LabelSelector != nil && !r.LabelSelector.Empty() {
@@ -53,14 +53,15 @@ func newFilter(r *api.Request) (f filter, scope scopeKey, err error) {
 		}
 		f.fields = append(f.fields, fieldRequirement{value, req.Value, req.Operator == selection.NotEquals})
 	}
-	if scope.node != "" && scope.name != "" { // one object: no group is for both
+	if scope.node != "" && scope.name != "" { // watchers are not indexed by both name and node, so filter on the node instead
 		f.fields = append(f.fields, fieldRequirement{value: podField("spec.nodeName"), wanted: scope.node})
 		scope.node = ""
 	}
 	return f, scope, nil
 }
 
-// narrow puts a requirement into the scope if it has a place there that is free.
+// narrowScope moves an equality requirement into the scope if the scope has a matching unset field. It reports whether
+// the scope now covers the requirement.
 func narrow(scope *scopeKey, r *api.Resource, req fields.Requirement) bool {
 	var place *string
 	switch {
@@ -82,7 +83,7 @@ func narrow(scope *scopeKey, r *api.Resource, req fields.Requirement) bool {
 
 func (f *filter) empty() bool { return f.labels == nil && len(f.fields) == 0 }
 
-// matches reports whether a version is wanted.
+// matches reports whether an object version passes the filter.
 func (f *filter) matches(c *watchCache, v *version) bool {
 	return f.empty() || f.matchesObject(c.object(v))
 }
@@ -108,7 +109,7 @@ func unknownField(r *api.Resource, field string) error {
 		"metadata.namespace"))
 }
 
-// fieldOf returns how to read a field that one may select by, nil if one may not.
+// fieldGetter returns a function that reads a selectable field, or nil if the field does not support selectors.
 func fieldOf(r *api.Resource, field string) func(api.Object) string {
 	switch field {
 	case "metadata.name":
@@ -156,7 +157,7 @@ func fieldOf(r *api.Resource, field string) func(api.Object) string {
 	return customField(r.Version, field)
 }
 
-// customField reads one of the selectableFields of a custom resource.
+// customFieldGetter returns a function that reads one of a custom resource's selectableFields, or nil.
 func customField(v *crd.Version, field string) func(api.Object) string {
 	if v == nil || !slices.Contains(v.SelectableFields, crd.SelectableField{JSONPath: "." + field}) {
 		return nil
@@ -188,7 +189,7 @@ func podField(field string) func(api.Object) string {
 		return get(func(p *corev1.Pod) string { return string(p.Status.Phase) })
 	case "status.podIP":
 		return get(func(p *corev1.Pod) string { return p.Status.PodIP })
-	case "status.podIPs": // it is accepted, and no pod has it
+	case "status.podIPs": // accepted as a selector, but always empty
 		return func(api.Object) string { return "" }
 	case "status.nominatedNodeName":
 		return get(func(p *corev1.Pod) string { return p.Status.NominatedNodeName })
@@ -232,7 +233,7 @@ func eventField(field string) func(api.Object) string {
 	return nil
 }
 
-// splitKey returns the namespace and name that an etcd key of a resource stands for.
+// splitKey returns the namespace and name encoded in a resource's etcd key.
 func splitKey(r *api.Resource, key string) (namespace, name string) {
 	rest := key[len(r.Prefix):]
 	if !r.Namespaced {
@@ -242,9 +243,9 @@ func splitKey(r *api.Resource, key string) (namespace, name string) {
 	return namespace, name
 }
 
-// prefixEnd returns the end of the range of all keys that begin with prefix (clientv3.GetPrefixRangeEnd).
+// prefixEnd returns the etcd range end for all keys with the given prefix (clientv3.GetPrefixRangeEnd).
 func prefixEnd(prefix string) []byte {
 	end := []byte(prefix)
-	end[len(end)-1]++ // prefixes end in a slash: no carry
+	end[len(end)-1]++ // prefixes end in a slash, so this cannot overflow
 	return end
 }

@@ -19,29 +19,30 @@ import (
 )
 
 // Models /livez, /readyz, /healthz and /version (apiserver pkg/server/healthz,
-// pkg/storage/storagebackend/factory/etcd3.go, v0.36): checks in their order, etcd's with a time-out and a rate limit.
-// The list of checks is that of a server v1.36 without RBAC's hook, which readiness waits for without naming it. Leaves
-// out: profiling, and /metrics for clients inside the simulation.
+// pkg/storage/storagebackend/factory/etcd3.go, v0.36): the checks in upstream's order, with a timeout and a rate limit
+// on the etcd checks. The list of checks is that of a v1.36 server without the RBAC hook, which readiness waits for
+// without listing it. Leaves out: profiling, and /metrics for clients inside the simulation.
 
-// etcdProbeKey is what the etcd checks read (factory/etcd3.go Probe: "health" below the prefix).
+// etcdProbeKey is the key that the etcd health checks read ("health" under the storage prefix, as in factory/etcd3.go
+// Probe).
 const etcdProbeKey = "/registry/health"
 
-// etcdCheck is one of the two checks of etcd: a linearizable read, at most once in half its time-out; in between it
-// repeats what the read before last said. Each has a client of its own.
+// etcdCheck is one of the server's two etcd health checks, each with its own client. It performs a linearizable read at
+// most once per half of its timeout, and returns the last result in between.
 type etcdCheck struct {
 	name    string
 	server  *Server
 	client  etcdClient
 	timeout time.Duration
-	next    sim.Time // before this no new read
+	next    sim.Time // earliest time of the next read
 	last    error
-	lastAt  sim.Time    // when the read began that said so
-	resting bool        // who asks regularly may leave it out: all is well until Resume
-	cause   sim.EventID // of the last failure, for the trace
+	lastAt  sim.Time    // start time of the read that produced lastErr
+	resting bool        // the check is assumed to pass, so periodic callers may skip it until Resume
+	cause   sim.EventID // trace event that caused the last failure
 }
 
-// Resume notes that the check would have been made again and again until now. How often depends on all who ask, so it
-// is left to chance whose turn it is among etcd's members.
+// Resume accounts for the checks that were skipped while the cluster was idle. Their number depends on all callers, so
+// the client's round-robin position among the etcd members is randomized.
 func (c *etcdCheck) Resume() {
 	now := c.server.kernel.Now()
 	if now.Sub(c.lastAt) > 2*c.timeout {
@@ -50,7 +51,7 @@ func (c *etcdCheck) Resume() {
 	c.resting, c.lastAt = false, now
 }
 
-// clusterSizes is a multiple of all numbers of members that an etcd has.
+// memberCountLCM is divisible by every realistic number of etcd members.
 const clusterSizes = 2520
 
 func (c *etcdCheck) run(p *sim.Proc) error {
@@ -77,8 +78,8 @@ func (c *etcdCheck) run(p *sim.Proc) error {
 	return err
 }
 
-// hooks are the post-start hooks of v1.36, in the order in which they are reported (truth: kubectl get --raw
-// /livez?verbose).
+// postStartHooks lists the post-start hooks of v1.36 in reporting order, as recorded with kubectl get --raw
+// /livez?verbose.
 var hooks = []string{
 	"start-apiserver-admission-initializer", "generic-apiserver-start-informers", "priority-and-fairness-config-consumer",
 	"priority-and-fairness-filter", "storage-object-count-tracker-hook", "start-apiextensions-informers",
@@ -97,11 +98,11 @@ const (
 	hookPriorityClasses = "scheduling/bootstrap-system-priority-classes"
 	hookRoles           = "rbac/bootstrap-roles"
 	hookPrefix          = "poststarthook/"
-	// afterAutoregistration is the check that stands behind that hook without being one.
+	// autoregisterCheck is the health check that is listed after the autoregistration hook but is not a hook itself.
 	afterAutoregistration = "autoregister-completion"
 )
 
-// handlePath serves what is no resource.
+// handlePath serves non-resource URLs: discovery, metrics, /version and the health endpoints.
 func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 	path, query, _ := strings.Cut(r.Path, "?")
 	name, single, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
@@ -123,10 +124,10 @@ func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 	}
 }
 
-// healthQuery is what a health request asks for.
+// healthQuery is a parsed health check request.
 type healthQuery struct {
-	endpoint string // healthz, livez, readyz
-	single   string // one check: /livez/etcd
+	endpoint string // one of healthz, livez or readyz
+	single   string // the name of a single check, as in /livez/etcd
 	verbose  bool
 	excluded []string
 }
@@ -146,13 +147,13 @@ func parseHealthQuery(endpoint, single, query string) healthQuery {
 	return q
 }
 
-// wants reports whether a check is part of the answer.
+// includes reports whether the query covers the named check.
 func (q *healthQuery) wants(check string) bool {
 	return (q.single == "" || q.single == check) && !slices.Contains(q.excluded, check)
 }
 
-// health runs the checks of an endpoint. Those of etcd take time, one after the other: an etcd without quorum costs two
-// seconds each. The text is put together only when somebody is to see it.
+// health runs an endpoint's checks. The etcd checks run sequentially and take two seconds each without quorum. The
+// detailed text is built only when it is needed.
 func (s *Server) health(p *sim.Proc, q healthQuery) *api.Response {
 	var etcd, readiness error
 	if q.wants(s.etcdHealth.name) {
@@ -200,13 +201,13 @@ func (s *Server) health(p *sim.Proc, q healthQuery) *api.Response {
 	return &api.Response{Status: 200, Body: text.String() + q.endpoint + " check passed\n"}
 }
 
-// check is one check and what it found.
+// checkResult is the name and result of one health check.
 type check struct {
 	name string
 	err  error
 }
 
-// checks lists what an endpoint looks at, in its order, with what the two checks of etcd have found.
+// checkResults returns an endpoint's checks in order, given the results of the two etcd checks.
 func (s *Server) checks(endpoint string, etcd, readiness error) []check {
 	list := []check{{"ping", nil}, {"log", nil}}
 	if endpoint != "readyz" {
@@ -236,7 +237,7 @@ func (s *Server) checks(endpoint string, etcd, readiness error) []check {
 }
 
 func (s *Server) informerSync() error {
-	if s.unreadyCaches == 0 || s.hooksDone { // the informers keep what they have once had
+	if s.unreadyCaches == 0 || s.hooksDone { // once synced, informers stay synced
 		return nil
 	}
 	return fmt.Errorf("%d informers not started yet", s.unreadyCaches)
@@ -254,10 +255,10 @@ func (s *Server) hookState(hook string) error {
 	return errUnfinished
 }
 
-// version is the document at /version.
+// versionJSON returns the document served at /version.
 func (s *Server) version() string {
 	text := fmt.Sprintf("{\n  \"major\": \"1\",\n  \"minor\": \"%d\",\n", s.release.Minor)
-	if s.release.Minor >= 33 { // KEP-4330: compatibility versions are reported from v1.33 (X)
+	if s.release.Minor >= 33 { // KEP-4330: compatibility versions are reported since v1.33
 		text += fmt.Sprintf("  \"emulationMajor\": \"1\",\n  \"emulationMinor\": \"%d\",\n"+
 			"  \"minCompatibilityMajor\": \"1\",\n  \"minCompatibilityMinor\": \"%d\",\n", s.release.Minor, s.release.Minor-1)
 	}

@@ -83,8 +83,9 @@ func TestTerminationLeavesTheEndpointsAndEndsWatches(t *testing.T) {
 	assert.Equal(t, 0, status.Code)
 }
 
-// A server whose etcd has gone first hangs: 20 s for the endpoints, 20 s for its peers, then for its requests.
-// Measured on control planes of three: it serves cached reads to the end of its container's 30 s of grace.
+// If etcd stops first, the server's shutdown hangs: 20s for the endpoints hook, 20s for the peer lease hook, and then
+// until its requests finish. On real three-node control planes, it served cached reads until its container's 30s grace
+// period ended.
 func TestTerminationWithoutEtcdHangs(t *testing.T) {
 	b := newBench(t).ready()
 	b.run(time.Second)
@@ -103,8 +104,8 @@ func TestTerminationWithoutEtcdHangs(t *testing.T) {
 	assert.InDelta(t, 60, ended.Seconds(), 1)
 }
 
-// Checks that were left out count as made: the server is as ready as it was last found, and its two clients are not at
-// the members at which they were when the rest began, both at the same.
+// Health checks skipped while the cluster is idle count as performed: the server keeps its last readiness, and its two
+// etcd clients resume at different random members.
 func TestChecksThatWereLeftOutCountAsMade(t *testing.T) {
 	b := newBench(t).ready()
 	for range 20 {

@@ -11,42 +11,43 @@ import (
 	"ksim/sim/api/managed"
 )
 
-// Family is what the API servers of one cluster share. Most of it only saves work (decoded objects) or serves the trace
-// (who is about to write what). The managed fields of objects are real state: they are kept here instead of in etcd.
+// Shared holds the state shared by all API servers of a cluster. Most of it only saves work (decoded objects) or
+// supports the trace (pending writes). The exception is managedFields ownership, which is real state that is kept here
+// instead of in etcd.
 type Family struct {
 	kernel       *sim.Kernel
 	codec        *api.Codec
 	managed      *managed.Sizes
-	owners       *managed.Owners    // stands for a part of what is stored
-	reservedUIDs map[types.UID]bool // see ReserveUIDs
+	owners       *managed.Owners    // field ownership, which a real cluster stores in etcd
+	reservedUIDs map[types.UID]bool // set by ReserveUIDs
 	recents      recents
-	intents      map[string]*intent // by key: writes sent to etcd and not yet known to have happened, in order
+	intents      map[string]*intent // writes sent to etcd whose outcome is not yet known, by key, oldest first
 	connect      func(*Server) etcdClient
-	refused      map[types.UID]sim.EventID // pods whose eviction was refused, and the event that told of it first
+	refused      map[types.UID]sim.EventID // the trace event of each pod's first refused eviction
 
-	failingWebhooks map[string]sim.EventID // likewise, by the UID of the configuration and the name of the webhook
+	failingWebhooks map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
 
 	spare  sim.Spares[intent]
-	values [][]byte // room for values that are to be written
+	values [][]byte // free list of buffers for encoding values
 }
 
-// intent is a write on its way to etcd, and the request that the trace will tell it of.
+// pendingWrite is a write in flight to etcd, together with the request that the trace will attribute it to.
 type intent struct {
 	write
 	by   *request
-	next *intent // of the same key
+	next *intent // the next pending write to the same key
 	txn  writeTxn
 	sent sim.Time
 }
 
-// NewFamily makes what the API servers of a cluster share.
+// NewShared returns the state shared by a cluster's API servers.
 func NewFamily(k *sim.Kernel) *Family {
 	return &Family{kernel: k, codec: api.CodecOf(k), managed: managed.NewSizes(), owners: managed.NewOwners(),
 		intents: map[string]*intent{}, connect: connectEtcd,
 		refused: map[types.UID]sim.EventID{}, failingWebhooks: map[string]sim.EventID{}}
 }
 
-// room returns memory for a value that is to be written.
+// getBuffer returns a recycled buffer for encoding a value, or nil if there is none.
 func (f *Family) room() []byte {
 	n := len(f.values)
 	if n == 0 {
@@ -57,23 +58,24 @@ func (f *Family) room() []byte {
 	return room
 }
 
-// chosen: few writes are under way at a time, and few values are larger.
+// maxFreeBuffers and maxBufferSize bound the buffer free list. A heuristic: few writes are in flight at once, and few
+// values are larger.
 const maxRooms, maxRoom = 1 << 6, 8 << 10
 
-// freed takes back the memory of a value that nobody knows any more.
+// putBuffer recycles a buffer that is no longer referenced.
 func (f *Family) freed(value []byte) {
 	if len(f.values) < maxRooms && cap(value) <= maxRoom {
 		f.values = append(f.values, value)
 	}
 }
 
-// ReserveUIDs keeps new objects from getting these UIDs. A cluster that is restored from a copy needs that: if ksim made
-// the copied objects, the same seed would repeat their UIDs.
+// ReserveUIDs prevents new objects from getting the given UIDs. A cluster restored from a copy needs this, because if
+// ksim created the copied objects, the same seed would generate their UIDs again.
 func (f *Family) ReserveUIDs(uids map[types.UID]bool) { f.reservedUIDs = uids }
 
-// begin notes a write before it is sent. Whoever learns of its revision first, this server by the answer or another one
-// by its watch, tells the trace: otherwise who acts on a watch event could have no cause, because events may overtake
-// the answer to the writer, and a write whose answer was lost would have none for ever.
+// addPending registers a write before it is sent. Whichever server first learns the write's revision, from the response
+// or from its watch, records the write in the trace. Otherwise a watch event that overtakes the response would have no
+// cause, and a write whose response is lost would never get one.
 func (f *Family) begin(in *intent) {
 	in.sent = f.kernel.Now()
 	last := f.intents[in.name]
@@ -87,7 +89,7 @@ func (f *Family) begin(in *intent) {
 	last.next = in
 }
 
-// end forgets a write that is known to have happened or not to have happened.
+// removePending unregisters a write whose outcome is known.
 func (f *Family) end(in *intent) {
 	first := f.intents[in.name]
 	if first != nil {
@@ -95,15 +97,16 @@ func (f *Family) end(in *intent) {
 	}
 }
 
-// forgetLost drops old writes that never had an answer. Each keeps the server that has sent it in memory.
+// dropStaleWrites discards old writes that never got a response. Each one keeps the server that sent it from being
+// garbage collected.
 func (f *Family) forgetLost() {
-	const old = time.Hour               // chosen: a write that is committed later only lacks its cause in the trace
-	for key, first := range f.intents { // any order: each key by itself
+	const old = time.Hour               // a heuristic: a write that commits even later merely lacks its cause in the trace
+	for key, first := range f.intents { // any order: each key's list is filtered independently
 		f.drop(key, first, func(in *intent) bool { return f.kernel.Now().Sub(in.sent) > old })
 	}
 }
 
-// drop takes intents out of the list of a key.
+// removeIf removes the matching pending writes from a key's list.
 func (f *Family) drop(key string, first *intent, gone func(*intent) bool) {
 	kept := first
 	for at := &kept; *at != nil; {
@@ -121,8 +124,8 @@ func (f *Family) drop(key string, first *intent, gone func(*intent) bool) {
 	}
 }
 
-// wrote tells the trace that a write made that revision, unless that is known; it returns the trace event.
-// An event that is older than the write made the same revision before etcd was restored.
+// recordWrite records in the trace that a write produced a revision, unless that is already recorded, and returns the
+// trace event. An event older than the write belongs to the same revision before an etcd restore.
 func (f *Family) wrote(in *intent, revision int64) sim.EventID {
 	f.end(in)
 	if id := f.kernel.Trace().WriteOf(revision); id != 0 && f.kernel.Trace().TimeOf(id) >= in.sent {
@@ -133,8 +136,8 @@ func (f *Family) wrote(in *intent, revision int64) sim.EventID {
 	return id
 }
 
-// saw is told of every change of a key that a watch brings, from which revision to which; it returns the trace event of
-// the write that made it, 0 if no API server did. known is what the object is found by, if a writer has said it.
+// observeChange is called for each key change that a watch delivers, with the key's old and new revision. It returns
+// the trace event of the write, or 0 if no API server made it, and the object's names if a pending write has them.
 func (f *Family) saw(key string, value []byte, from, to int64) (id sim.EventID, known *names) {
 	id = f.kernel.Trace().WriteOf(to)
 	first := f.intents[key]
@@ -147,7 +150,7 @@ func (f *Family) saw(key string, value []byte, from, to int64) (id sim.EventID, 
 			f.kernel.Trace().Wrote(to, id)
 		}
 	}
-	// What was meant for an older version of the key cannot happen any more.
+	// Writes conditioned on an older revision of the key can no longer succeed.
 	f.drop(first.name, first, func(in *intent) bool { return in.revision < to })
 	return id, first.names
 }

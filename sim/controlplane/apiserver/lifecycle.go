@@ -9,34 +9,36 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models the life of kube-apiserver's process (cmd/kube-apiserver/app/server.go, apiserver
-// pkg/server/genericapiserver.go, hooks.go, v1.36): start-up in its phases, post-start hooks, termination. The length
-// of each phase is not modelled but measured: 2.8 to 4.8 s from the start to /readyz, requests answered after about
+// Models the lifecycle of the kube-apiserver process (cmd/kube-apiserver/app/server.go, apiserver
+// pkg/server/genericapiserver.go, hooks.go, v1.36): startup phases, post-start hooks and shutdown. The phase durations
+// are measured rather than modeled: /readyz succeeds 2.8 to 4.8s after the start, and requests are served after about
 // half of that.
 
-// Start-up, in thousandths of the time from the start to readiness, which is drawn. Measured on control planes of
-// three: port open after 0.2 s, first answers after 1.4 of 2.9 s, 403 until short of the end.
+// Startup timing. The total time to readiness is random between startMin and startMax; the milestones are in
+// thousandths of it. Measured on three-node control planes: the port opens after 0.2s, the first responses come after
+// 1.4s of 2.9s, and requests get 403 until shortly before the end.
 const (
 	startMin, startMax = 2800 * time.Millisecond, 4750 * time.Millisecond
 	portOpen           = 60
 	serveMin, serveMax = 420, 560
 	rolesMin, rolesMax = 640, 920
-	// Of a hook: 2 x the endpoints' interval (kubernetesservice/controller.go Stop)
+	// shutdownHookTimeout limits each pre-shutdown hook to twice the endpoint interval (kubernetesservice/controller.go
+	// Stop).
 	shutdownEtcdGrace    = 20 * time.Second
-	repairTimeout        = time.Minute // ipallocator/controller/repair.go, server.go RunUntil
+	repairTimeout        = time.Minute // as in ipallocator/controller/repair.go and RunUntil in server.go
 	repairRetry          = time.Second
-	readyPoll            = 100 * time.Millisecond // kubernetesservice/controller.go Run
-	exitFatal            = 255                    // klog.Fatal
+	readyPoll            = 100 * time.Millisecond // as in Run in kubernetesservice/controller.go
+	exitFatal            = 255                    // the exit status of klog.Fatal
 	storageFactoryFailed = "command failed: error creating storage factory: context deadline exceeded"
 	repairFailed         = `PostStartHook "start-service-ip-repair-controllers" failed: ` +
 		"unable to perform initial IP and Port allocation check"
 )
 
-// run is the life of the process up to readiness.
+// run performs the server's startup sequence until it is ready.
 func (s *Server) run(p *sim.Proc) {
 	began := p.Now()
 	pace := s.random.Between(startMin, startMax)
-	at := func(permille int64) time.Duration { // until that part of the start-up is done
+	at := func(permille int64) time.Duration { // returns the time remaining until a startup milestone
 		return began.Add(pace * time.Duration(permille) / 1000).Sub(p.Now())
 	}
 	p.Sleep(at(portOpen))
@@ -44,7 +46,7 @@ func (s *Server) run(p *sim.Proc) {
 		return
 	}
 	connected := p.Now()
-	began += connected - began.Add(pace*portOpen/1000) // the work begins when etcd is there
+	began += connected - began.Add(pace*portOpen/1000) // time spent waiting for etcd does not count toward startup
 	s.buildRegistries()
 	serve := serveMin + s.random.Int64N(serveMax-serveMin)
 	roles := rolesMin + s.random.Int64N(rolesMax-rolesMin)
@@ -75,7 +77,7 @@ func (s *Server) run(p *sim.Proc) {
 
 const hookRepair = "start-service-ip-repair-controllers"
 
-// finishHooks marks all hooks done except those named.
+// finishHooks marks all post-start hooks as done, except those named.
 func (s *Server) finishHooks(all []string, except ...string) {
 	for _, hook := range all {
 		if !slices.Contains(except, hook) {
@@ -84,8 +86,8 @@ func (s *Server) finishHooks(all []string, except ...string) {
 	}
 }
 
-// connectEtcd makes the two clients of the health checks and waits until the first is connected: without, in 20 s, the
-// process ends. A member that answers nothing (no quorum since it started) counts as not connected.
+// connectEtcd creates the two health check clients and waits for the first to connect. The process exits if that takes
+// more than 20s. A member that has had no quorum since it started does not respond, and counts as not connected.
 func (s *Server) connectEtcd(p *sim.Proc) bool {
 	s.etcdHealth = &etcdCheck{name: "etcd", server: s, client: s.newEtcdClient(), timeout: s.options.etcdHealthTimeout,
 		last: errUnfinished}
@@ -98,7 +100,7 @@ func (s *Server) connectEtcd(p *sim.Proc) bool {
 	return true
 }
 
-// repairServiceIPs is the hook that ends the process when it cannot read the Services within a minute.
+// repairServiceIPs is the post-start hook that makes the process exit if it cannot read the Services within a minute.
 func (s *Server) repairServiceIPs(p *sim.Proc) {
 	deadline := p.Now().Add(repairTimeout)
 	client := s.registryOf(api.Services).client
@@ -118,7 +120,7 @@ func (s *Server) repairServiceIPs(p *sim.Proc) {
 	}
 }
 
-// learnRoles waits until the authorizer has read its roles and bindings by way of the watch caches.
+// awaitRBACSync waits until the watch caches of roles and bindings, which the authorizer reads, are ready.
 func (s *Server) learnRoles(p *sim.Proc) {
 	for _, r := range [...]*api.Resource{api.Roles, api.RoleBindings, api.ClusterRoles, api.ClusterRoleBindings} {
 		s.awaitCache(p, s.registryOf(r).cache)
@@ -139,11 +141,11 @@ func (s *Server) awaitCache(p *sim.Proc, c *watchCache) {
 	}
 	ready := sim.NewFuture[struct{}]()
 	c.onReady(func() { ready.Resolve(struct{}{}, nil) })
-	_, _ = ready.Await(p, sim.Forever) // cannot fail: no deadline
+	_, _ = ready.Await(p, sim.Forever) // cannot fail: the wait has no deadline
 }
 
-// terminate is SIGTERM: the pre-shutdown hooks run, one after the other, while everything is served as before. Then the
-// server stops accepting, ends watches, waits for requests at most as long as a request may take, and exits.
+// terminate handles SIGTERM. The pre-shutdown hooks run in sequence while the server keeps serving. It then stops
+// accepting connections, closes watches, waits up to the request timeout for in-flight requests, and exits.
 func (s *Server) terminate() {
 	if s.terminating {
 		return
@@ -170,25 +172,25 @@ func (s *Server) terminate() {
 	})
 }
 
-// peersSince is the first minor whose API servers know one another by leases in etcd (pkg/features,
-// UnknownVersionInteroperabilityProxy; its hook is on in v1.36).
+// peersSince is the first minor release whose API servers discover each other through etcd leases (pkg/features,
+// UnknownVersionInteroperabilityProxy; its hook is enabled in v1.36).
 const peersSince = 36
 
-// preShutdown runs the pre-shutdown hooks. Without etcd each takes its whole grace, so that together they outlive the
-// 30 s after which a container is killed.
+// preShutdown runs the pre-shutdown hooks. Without etcd, each one runs until its timeout, so together they exceed the
+// 30s after which the container is killed.
 func (s *Server) preShutdown(p *sim.Proc) {
 	if s.etcd == nil {
 		return
 	}
 	s.endpoints.leave(p)
 	if s.release.Minor >= peersSince {
-		// pkg/controlplane/reconcilers/peer_endpoint_lease.go RemoveLease
+		// Mirrors RemoveLease in pkg/controlplane/reconcilers/peer_endpoint_lease.go.
 		s.hook(p, "leave peers", func(p *sim.Proc) { _ = s.forget(p, peerLeases+s.machineName) })
 	}
 }
 
-// hook runs a pre-shutdown hook and waits for it, at most shutdownEtcdGrace: the server goes on shutting down either
-// way, and for the reason that it had before.
+// runShutdownHook runs a pre-shutdown hook and waits for it for at most shutdownHookTimeout. Shutdown continues either
+// way, with its original trace cause.
 func (s *Server) hook(p *sim.Proc, name string, body func(p *sim.Proc)) {
 	why := s.scope.Kernel().Cause()
 	done := sim.NewFuture[struct{}]()
@@ -200,7 +202,7 @@ func (s *Server) hook(p *sim.Proc, name string, body func(p *sim.Proc)) {
 	p.Because(why)
 }
 
-// forget deletes a key by which others know the server.
+// deleteLeaseKey deletes an etcd key that advertises this server to others.
 func (s *Server) forget(p *sim.Proc, key string) error {
 	_, err := s.etcd.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{DeleteRange: &raft.DeleteRangeRequest{
 		Key: []byte(key)}}}}, shutdownEtcdGrace)

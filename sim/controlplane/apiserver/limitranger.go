@@ -15,13 +15,13 @@ import (
 	"ksim/sim/api/quota"
 )
 
-// Models the admission plugin LimitRanger (plugin/pkg/admission/limitranger/admission.go, v1.36): new pods get the
-// defaults of their namespace, and pods and claims outside of its limits are refused. Leaves out: resizing, LimitRanges
-// that the watch cache does not know yet.
+// Models the LimitRanger admission plugin (plugin/pkg/admission/limitranger/admission.go, v1.36): new pods get their
+// namespace's default requests and limits, and pods and PVCs that violate its limits are rejected. Leaves out:
+// resizing, and LimitRanges that are not yet in the watch cache.
 
 const limitRangerAnnotation = "kubernetes.io/limit-ranger"
 
-// limits returns the limits of the request's namespace.
+// limitRangeItems returns the limits of all LimitRanges in the request's namespace.
 func (q *request) limits() []corev1.LimitRangeItem {
 	if !q.plugin("LimitRanger") {
 		return nil
@@ -33,7 +33,7 @@ func (q *request) limits() []corev1.LimitRangeItem {
 	return all
 }
 
-// defaultResources gives containers that say nothing of a resource what their namespace has for them.
+// defaultResources applies the namespace's default requests and limits to containers that do not set them.
 func (q *request) defaultResources(pod *corev1.Pod) {
 	var told []string
 	for _, limit := range q.limits() {
@@ -81,7 +81,7 @@ func completeResources(c *corev1.Container, limit *corev1.LimitRangeItem, kind s
 	return told
 }
 
-// enforceLimits refuses pods and claims outside of the limits of their namespace.
+// enforceLimits rejects a pod or PVC that violates its namespace's LimitRanges.
 func (q *request) enforceLimits(obj api.Object) error {
 	var wrong []error
 	for _, limit := range q.limits() {
@@ -108,7 +108,7 @@ func (q *request) enforceLimits(obj api.Object) error {
 	return q.forbidden("%w", utilerrors.NewAggregate(wrong))
 }
 
-// outside says in which ways requests and limits are outside of a limit.
+// limitViolations returns an error for each way in which requests and limits violate a LimitRangeItem.
 func outside(limit *corev1.LimitRangeItem, requests, limits corev1.ResourceList) []error {
 	var wrong []error
 	say := func(words ...string) { wrong = append(wrong, errors.New(strings.Join(words, ""))) }
@@ -172,7 +172,7 @@ func has(list corev1.ResourceList, name corev1.ResourceName) bool {
 	return is
 }
 
-// exactly returns a quantity as a number.
+// quantityToRat converts a quantity to an exact rational number.
 func exactly(q resource.Quantity) *big.Rat {
 	number, _ := new(big.Rat).SetString(q.AsDec().String())
 	return cmp.Or(number, new(big.Rat))

@@ -8,7 +8,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// options are the flags that ksim models, with the defaults of kube-apiserver v1.36 (cmd/kube-apiserver/app/options,
+// options holds the kube-apiserver flags that ksim models, with their v1.36 defaults (cmd/kube-apiserver/app/options,
 // pkg/kubeapiserver/options, apiserver pkg/server/options).
 type options struct {
 	etcdServers         []string
@@ -26,7 +26,7 @@ type options struct {
 	etcdReadyTimeout    time.Duration
 	compactionInterval  time.Duration
 	eventTTL            time.Duration
-	leaseReuse          int64 // --lease-reuse-duration-seconds
+	leaseReuse          int64 // the value of --lease-reuse-duration-seconds
 	watchCache          bool
 	anonymousAuth       bool
 	shutdownDelay       time.Duration
@@ -47,7 +47,7 @@ type options struct {
 	issuers             []string
 }
 
-// newFlags declares kube-apiserver's flags. o is filled when they are parsed.
+// newFlags declares kube-apiserver's flags. Parsing them fills in o.
 func newFlags(o *options, minor int) *controlplane.Flags {
 	f := controlplane.NewFlags("kube-apiserver")
 	f.StringSliceVar(&o.etcdServers, "etcd-servers", nil, "")
@@ -84,7 +84,7 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	f.BoolVar(&o.enableGC, "enable-garbage-collector", true, "")
 	f.BoolVar(&o.aggregatorRouting, "enable-aggregator-routing", false, "")
 	f.StringArrayVar(&o.issuers, "service-account-issuer", nil, "")
-	if minor >= 27 { // apiserver pkg/server/options/server_run_options.go: from v1.28 settable
+	if minor >= 27 { // settable since v1.28 (apiserver pkg/server/options/server_run_options.go)
 		f.DurationVar(&o.storageInitTimeout, "storage-initialization-timeout", time.Minute, "")
 	}
 	f.Accept(acceptedFlags...)
@@ -96,7 +96,7 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	return f
 }
 
-// check says what is wrong with the flags' values, in the real program's words.
+// validate checks the flag values and returns the same errors as kube-apiserver.
 func (o *options) check() error {
 	switch {
 	case len(o.etcdServers) == 0:
@@ -116,7 +116,7 @@ func (o *options) check() error {
 	return o.checkPlugins()
 }
 
-// missingFile looks for the files that the server cannot start without, in the order in which it reads them
+// checkFiles returns an error if a file that the server needs at startup is missing. It checks them in upstream's order
 // (cmd/kube-apiserver/app/server.go, pkg/controlplane/instance.go, v1.36).
 func (o *options) missingFile(p *hardware.Process) error {
 	for _, path := range [...]string{o.tlsCertFile, o.clientCAFile, o.etcdCAFile, o.etcdCertFile, o.tokenAuthFile} {
@@ -133,8 +133,8 @@ func (o *options) missingFile(p *hardware.Process) error {
 	return nil
 }
 
-// acceptedFlags are real flags with a value that change nothing here: certificates, audit, tracing, tuning of the
-// process.
+// acceptedFlags lists real flags that take a value and that ksim accepts but ignores, such as those for certificates,
+// auditing, tracing and tuning.
 var acceptedFlags = []string{
 	"admission-control", "admission-control-config-file", "api-audiences",
 	"audit-log-batch-buffer-size", "audit-log-batch-max-size", "audit-log-batch-max-wait", "audit-log-format",
@@ -166,7 +166,7 @@ var acceptedFlags = []string{
 	"tracing-config-file", "v", "vmodule", "watch-cache-sizes",
 }
 
-// acceptedSwitches are real flags without a value that change nothing here.
+// acceptedSwitches lists real boolean flags that ksim accepts but ignores.
 var acceptedSwitches = []string{
 	"aggregator-reject-forwarding-redirect", "allow-metric-labels-manifest", "allow-privileged",
 	"audit-log-batch-throttle-enable", "audit-log-compress", "audit-log-truncate-enabled",
@@ -177,5 +177,5 @@ var acceptedSwitches = []string{
 	"service-account-extend-token-expiration", "service-account-lookup", "shutdown-send-retry-after",
 }
 
-// FlagSet returns the flags of kube-apiserver in a minor release, for whoever checks values before a run.
+// FlagSet returns kube-apiserver's flags in a minor release, for validating flag values before a run.
 func FlagSet(minor int) *controlplane.Flags { return newFlags(&options{}, minor) }

@@ -12,13 +12,14 @@ import (
 	"ksim/sim/api"
 )
 
-// Models what only real clients ask of an API server: the headers of a watch, and watches with initial events
-// (apiserver pkg/storage/cacher/cacher.go, v0.36).
+// Models API server behavior that only real clients need: the response headers of a watch, and watches with initial
+// events (apiserver pkg/storage/cacher/cacher.go, v0.36).
 
-// forPeople reports whether anybody looks at the warnings and conditions that the cluster's components ignore.
+// isUserFacing reports whether the client is kubectl or an external client. Only those read the warnings and conditions
+// that cluster components ignore.
 func (q *request) forPeople() bool { return q.Outside || strings.HasPrefix(q.UserAgent, "kubectl/") }
 
-// accept tells a real client that its watch is open.
+// sendWatchHeaders notifies an external client that its watch is open.
 func (q *request) accept() {
 	if q.Outside && !q.accepted {
 		q.accepted = true
@@ -26,7 +27,7 @@ func (q *request) accept() {
 	}
 }
 
-// watchList sends the objects that exist and a bookmark that says so, and watches from there.
+// watchList sends the existing objects and an initial-events-end bookmark, then watches from that revision.
 func (q *request) watchList(p *sim.Proc) {
 	own := *q.Request
 	own.Limit, own.Continue = 0, ""
@@ -57,7 +58,7 @@ func (q *request) watchList(p *sim.Proc) {
 	q.watch(q.call)
 }
 
-// metrics returns what /metrics is made from: the server's version, and how many objects it knows.
+// metrics returns the data for /metrics: the server's version and the number of objects in each watch cache.
 func (s *Server) metrics() *api.Response {
 	stored := map[string]int{}
 	for _, c := range s.caches {
@@ -68,8 +69,8 @@ func (s *Server) metrics() *api.Response {
 	return &api.Response{Status: 200, Release: s.release, Body: s.version(), Stored: stored}
 }
 
-// put is a real client's PUT of an object. It creates one that does not exist if its resource allows that
-// (AllowCreateOnUpdate in pkg/registry/*/strategy.go, v1.36) and the user may.
+// put handles a PUT from an external client. It creates a missing object if the resource allows that
+// (AllowCreateOnUpdate in pkg/registry/*/strategy.go, v1.36) and the user is authorized to.
 func (q *request) put(p *sim.Proc) (*api.Response, error) {
 	fresh := q.Object.DeepCopyObject().(api.Object)
 	resp, err := q.updateObject(p)
@@ -96,16 +97,17 @@ func (q *request) put(p *sim.Proc) (*api.Response, error) {
 	return q.createObject(p)
 }
 
-// alwaysConditional reports whether a real client must name the version that it replaces. ksim's kubectl need not: it
-// leaves out the request with which the real one asks for the version.
+// requiresResourceVersion reports whether an external client must set resourceVersion to update this resource. ksim's
+// kubectl is exempt, because it skips the GET with which the real kubectl fetches the version.
 func (q *request) alwaysConditional() bool {
 	return q.Resource.Definition != nil || q.Resource == api.CustomResourceDefinitions || q.Resource == api.APIServices
 }
 
-// whenCached gives a custom resource its watch cache, and calls next when that has listed or has taken too long.
+// whenCached starts a custom resource's watch cache if necessary, and calls next once the cache has synced or timed
+// out.
 func (s *Server) whenCached(r *api.Resource, next func()) {
 	g := s.registryOf(r)
-	if g.cache != nil && g.cache.resource.Namespaced != r.Namespaced { // it was deleted, and defined anew
+	if g.cache != nil && g.cache.resource.Namespaced != r.Namespaced { // the CRD was deleted and recreated with another scope
 		g.cache = nil
 	}
 	fresh := g.cache == nil
@@ -115,7 +117,7 @@ func (s *Server) whenCached(r *api.Resource, next func()) {
 	}
 }
 
-// definitionChanged ends the watches of a custom resource whose definition is gone or has another spec.
+// onCRDChanged closes the watches of a custom resource whose CRD was deleted or has a new spec.
 func (s *Server) definitionChanged(ev *cacheEvent) {
 	c := s.catalog.definitions
 	g := s.custom.registries[schema.ParseGroupResource(ev.namesIn(c.resource).name)]

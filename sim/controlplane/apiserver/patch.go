@@ -23,17 +23,17 @@ import (
 	"ksim/sim/api"
 )
 
-// Models PATCH (apiserver pkg/endpoints/handlers/patch.go, v0.36): JSON patch, merge patch, strategic merge patch, and
-// what they say of unknown fields. Leaves out: CBOR, unknown fields of definitions and APIServices.
+// Models PATCH requests (apiserver pkg/endpoints/handlers/patch.go, v0.36): JSON patch, merge patch and strategic merge
+// patch, including the reporting of unknown fields. Leaves out: CBOR, and unknown fields in CRDs and APIServices.
 
-// Limits of JSON patches: MaxRequestBodyBytes in k8s.io/apiserver/pkg/server/config.go, and
-// maxJSONPatchOperations in pkg/endpoints/handlers/patch.go, v0.36.
+// Size limits for patches: MaxRequestBodyBytes in k8s.io/apiserver/pkg/server/config.go and maxJSONPatchOperations in
+// pkg/endpoints/handlers/patch.go, v0.36.
 const (
 	maxRequestBytes    = 3 << 20
 	maxPatchOperations = 10_000
 )
 
-// checkPatch refuses a patch for its type, its size or its options.
+// checkPatch validates a patch's type, size and options.
 func (q *request) checkPatch() error {
 	accepted := append(make([]string, 0, 4), string(types.JSONPatchType), string(types.MergePatchType))
 	if q.Resource.Definition == nil {
@@ -63,7 +63,8 @@ func (q *request) checkPatch() error {
 	return nil
 }
 
-// patched returns what a patch other than an apply makes of an object or its scale, which is not changed.
+// patchedObject returns the result of applying a non-apply patch to an object or its Scale. It does not modify
+// existing.
 func (q *request) patched(existing api.Object) (next api.Object, err error) {
 	defer answerPanic(&err)
 	existing = q.Resource.InVersion(existing)
@@ -86,15 +87,15 @@ func (q *request) patched(existing api.Object) (next api.Object, err error) {
 	return q.fromPatch(next)
 }
 
-// answerPanic turns a panic into status 500. The patch libraries panic on some malformed patches, and a real server
-// survives that (apiserver pkg/server/filters/wrap.go, v0.36). Defer it only in a function that never waits.
+// recoverPatchPanic converts a panic into a 500 error. The patch libraries panic on some malformed patches, which a
+// real server survives (apiserver pkg/server/filters/wrap.go, v0.36). Defer it only in functions that never block.
 func answerPanic(err *error) {
 	if v := recover(); v != nil {
 		*err = apierrors.NewInternalError(fmt.Errorf("the patch cannot be applied: %v", v))
 	}
 }
 
-// fromPatch checks the name of a patched object, and returns the object in the stored version.
+// finishPatch checks the name of a patched object and converts it to the storage version.
 func (q *request) fromPatch(next api.Object) (api.Object, error) {
 	if err := q.checkName(next); err != nil || q.View == nil || q.Subresource == "scale" {
 		return next, err
@@ -109,7 +110,7 @@ func (q *request) fromPatch(next api.Object) (api.Object, error) {
 	return read.Object, nil
 }
 
-// checkName refuses a patched object that is not the one of the URL.
+// checkName rejects a patched object whose name or namespace differs from the URL.
 func (q *request) checkName(obj api.Object) error {
 	if own := obj.GetNamespace(); own != "" && own != q.Namespace && q.Resource.Namespaced {
 		return apierrors.NewBadRequest(
@@ -132,9 +133,9 @@ func (q *request) strategic(existing, next api.Object) error {
 	was := existing.GetObjectKind().GroupVersionKind()
 	var lookup strategicpatch.LookupPatchMeta = onlyMetadata{top: true}
 	if untyped {
-		existing = api.Copy(existing) // the patch changes its maps
+		existing = api.Copy(existing) // the patch library modifies an unstructured object's maps
 	} else {
-		lookup, _ = strategicpatch.NewPatchMetaFromStruct(next) // cannot fail: it is a struct
+		lookup, _ = strategicpatch.NewPatchMetaFromStruct(next) // cannot fail: next is a struct
 	}
 	original, err := runtime.DefaultUnstructuredConverter.ToUnstructured(existing)
 	if err != nil {
@@ -172,7 +173,8 @@ func (q *request) strategic(existing, next api.Object) error {
 	return nil
 }
 
-// onlyMetadata describes the built-in kinds that have no Go type here. Only the lists of their metadata are merged.
+// metadataOnlyPatchMeta provides patch metadata for built-in kinds that have no Go type in ksim. Only the lists in
+// their metadata are merged.
 type onlyMetadata struct{ top bool }
 
 func (m onlyMetadata) LookupPatchMetadataForStruct(key string) (strategicpatch.LookupPatchMeta,
@@ -220,7 +222,7 @@ func (q *request) jsonPatched(existing, next api.Object) error {
 	return nil
 }
 
-// mergePatched applies a merge patch. odd are the fields that it has twice.
+// applyMergePatch applies a JSON merge patch. strictErrs reports duplicate fields in the patch.
 func (q *request) mergePatched(document []byte) (patched []byte, odd []error, err error) {
 	if q.validatesFields() {
 		if odd, err = q.decodeJSON(q.Patch, &map[string]any{}); err != nil {
@@ -233,7 +235,7 @@ func (q *request) mergePatched(document []byte) (patched []byte, odd []error, er
 	return patched, odd, nil
 }
 
-// jsonPatchOp is an operation of a JSON patch. Messages have the name of this type.
+// jsonPatchOp is one operation of a JSON patch. Its type name appears in error messages, so it must match upstream's.
 type jsonPatchOp struct {
 	Op    string `json:"op"`
 	Path  string `json:"path"`
@@ -241,7 +243,7 @@ type jsonPatchOp struct {
 	Value any    `json:"value"`
 }
 
-// operatedOn applies a JSON patch. odd are the fields of its operations that are unknown or come twice.
+// applyJSONPatch applies a JSON patch. strictErrs reports unknown or duplicate fields in its operations.
 func (q *request) operatedOn(document []byte) (patched []byte, odd []error, err error) {
 	if q.validatesFields() {
 		if odd, err = q.decodeJSON(q.Patch, &[]jsonPatchOp{}); err != nil {
@@ -270,7 +272,8 @@ func (q *request) validatesFields() bool {
 	return q.FieldValidation == metav1.FieldValidationWarn || q.FieldValidation == metav1.FieldValidationStrict
 }
 
-// decodeJSON also returns the fields that are unknown or come twice, if the client wants to know.
+// decodeJSON unmarshals text. If the client requested field validation, it also returns errors for unknown and
+// duplicate fields.
 func (q *request) decodeJSON(text []byte, into any) (odd []error, err error) {
 	if q.validatesFields() {
 		return kjson.UnmarshalStrict(text, into)
@@ -278,8 +281,8 @@ func (q *request) decodeJSON(text []byte, into any) (odd []error, err error) {
 	return nil, kjson.UnmarshalCaseSensitivePreserveInts(text, into)
 }
 
-// judgeFields returns why a patched object is refused: it could not be decoded, or has odd fields and the client is
-// strict. Other clients are warned of these.
+// handleStrictErrors returns the decoding error, if any. Unknown or duplicate fields are an error under strict field
+// validation and become warnings otherwise.
 func (q *request) judgeFields(odd []error, decoding error) error {
 	switch {
 	case decoding != nil || len(odd) == 0:
@@ -293,7 +296,7 @@ func (q *request) judgeFields(odd []error, decoding error) error {
 
 func (q *request) warnOfFields(odd ...error) {
 	for _, problem := range odd {
-		if !slices.Contains(q.warnings, problem.Error()) { // a patch may be tried twice
+		if !slices.Contains(q.warnings, problem.Error()) { // avoid duplicate warnings when the patch is retried
 			q.warnings = append(q.warnings, problem.Error())
 		}
 	}

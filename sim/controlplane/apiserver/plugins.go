@@ -15,10 +15,11 @@ import (
 )
 
 // Models --enable-admission-plugins and --disable-admission-plugins (pkg/kubeapiserver/options/plugins.go, v1.36), and
-// the plugins AlwaysPullImages, PodNodeSelector and DefaultIngressClass. Leaves out: which release has which plugin,
-// and their configuration files.
+// the AlwaysPullImages, PodNodeSelector and DefaultIngressClass plugins. Leaves out: which plugins exist in which
+// release, and plugin configuration files.
 
-// The names of admission plugins: those that the flags switch, those that ksim always applies, and those that it lacks.
+// Admission plugin names, in three groups: those that the flags control, those that ksim always runs, and those that it
+// does not implement.
 const (
 	switchedPlugins = "AlwaysAdmit AlwaysPullImages DefaultIngressClass DefaultStorageClass DefaultTolerationSeconds " +
 		"LimitRanger MutatingAdmissionWebhook PodNodeSelector PodSecurity ResourceQuota ServiceAccount " +
@@ -33,10 +34,10 @@ const (
 		"SecurityContextDeny ValidatingAdmissionPolicy"
 )
 
-// pluginList is the value of one of the two flags.
+// pluginList is the flag value of --enable-admission-plugins or --disable-admission-plugins.
 type pluginList struct {
 	names       *[]string
-	ineffectual string // the plugins on which this flag has no effect here
+	ineffectual string // space-separated plugins on which this flag has no effect in ksim
 }
 
 func (l pluginList) String() string { return strings.Join(*l.names, ",") }
@@ -48,14 +49,15 @@ func (l pluginList) Set(text string) error {
 	return nil
 }
 
-// Ignored returns the plugins that are named and have no effect.
+// Ignored returns the listed plugins on which the flag has no effect in ksim.
 func (l pluginList) Ignored() []string {
 	return slices.DeleteFunc(slices.Clone(*l.names), func(name string) bool {
 		return !slices.Contains(strings.Fields(l.ineffectual), name)
 	})
 }
 
-// checkPlugins refuses names that no release has (apiserver pkg/server/options/admission.go Validate).
+// checkPlugins rejects plugin names that are unknown or both enabled and disabled (apiserver
+// pkg/server/options/admission.go Validate).
 func (o *options) checkPlugins() error {
 	known := strings.Fields(switchedPlugins + " " + fixedPlugins + " " + missingPlugins)
 	for i, name := range slices.Concat(o.enabledPlugins, o.disabledPlugins) {
@@ -74,7 +76,7 @@ func (o *options) checkPlugins() error {
 	return nil
 }
 
-// admitOptional runs the plugins for new pods that are off by default.
+// admitOptional runs the enabled off-by-default admission plugins on a new pod.
 func (q *request) admitOptional(p *sim.Proc, pod *corev1.Pod) error {
 	enabled := q.server.options.enabledPlugins
 	if slices.Contains(enabled, "AlwaysPullImages") {
@@ -102,7 +104,7 @@ func (q *request) admitOptional(p *sim.Proc, pod *corev1.Pod) error {
 	return nil
 }
 
-// defaultIngressClass gives an Ingress that names no class the newest one that is marked as the default.
+// defaultIngressClass assigns the newest default IngressClass to an Ingress that does not specify one.
 func (q *request) defaultIngressClass(ingress *networkingv1.Ingress) {
 	if _, old := ingress.Annotations["kubernetes.io/ingress.class"]; old || ingress.Spec.IngressClassName != nil ||
 		!q.plugin("DefaultIngressClass") {

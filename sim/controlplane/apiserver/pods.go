@@ -44,15 +44,15 @@ func (q *request) bind(p *sim.Proc) (*api.Response, error) {
 		case len(old.Spec.SchedulingGates) > 0:
 			return refuse("pod %v has non-empty .spec.schedulingGates", old.Name)
 		}
-		next := *old // what lies below its first level is shared, and replaced where it changes
+		next := *old // a shallow copy: nested fields are shared and must be replaced, not modified
 		pod := &next
 		pod.Spec.NodeName = binding.Target.Name
-		if q.server.release.Minor >= podTopologyLabels { // ClearingNominatedNodeNameAfterBinding: beta 1.35
+		if q.server.release.Minor >= podTopologyLabels { // feature gate ClearingNominatedNodeNameAfterBinding: beta in v1.35
 			pod.Status.NominatedNodeName = ""
 		}
 		if len(binding.Annotations) > 0 {
 			annotations := maps.Clone(binding.Annotations)
-			for key, value := range pod.Annotations { // any order: each key by itself
+			for key, value := range pod.Annotations { // any order: each annotation is merged independently
 				if _, set := annotations[key]; !set {
 					annotations[key] = value
 				}
@@ -70,7 +70,8 @@ func (q *request) bind(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Status: 201}, nil
 }
 
-// setPodCondition is podutil.UpdatePodCondition (pkg/api/v1/pod/util.go): the transition time changes with the status.
+// setPodCondition mirrors podutil.UpdatePodCondition (pkg/api/v1/pod/util.go). The transition time changes only when
+// the status does.
 func setPodCondition(pod *corev1.Pod, c corev1.PodCondition, now metav1.Time) {
 	c.LastTransitionTime = now
 	for i := range pod.Status.Conditions {
@@ -85,7 +86,7 @@ func setPodCondition(pod *corev1.Pod, c corev1.PodCondition, now metav1.Time) {
 	pod.Status.Conditions = append(pod.Status.Conditions, c)
 }
 
-// scaleOf is the scale subresource of a workload (pkg/registry/apps/*/storage/storage.go ScaleREST).
+// scaleOf returns the Scale of a workload (pkg/registry/apps/*/storage/storage.go ScaleREST).
 func (q *request) scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
 	scale := &autoscalingv1.Scale{
 		TypeMeta: metav1.TypeMeta{APIVersion: "autoscaling/v1", Kind: "Scale"},
@@ -113,8 +114,8 @@ func (q *request) scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
 	return scale, nil
 }
 
-// customScale fills in the scale of a custom resource (apiextensions-apiserver pkg/registry/customresource/etcd.go).
-// Only a write may meet an object without replicas.
+// customScale fills in the Scale of a custom resource (apiextensions-apiserver pkg/registry/customresource/etcd.go). A
+// missing replicas field is an error for reads but not for writes.
 func (q *request) customScale(u *unstructured.Unstructured, scale *autoscalingv1.Scale) error {
 	paths := q.Resource.Version.Subresources.Scale
 	wanted, found, err := unstructured.NestedInt64(u.Object, paths.SpecReplicasPath.Fields()...)
@@ -124,9 +125,9 @@ func (q *request) customScale(u *unstructured.Unstructured, scale *autoscalingv1
 	if !found && !q.mutating {
 		return apierrors.NewInternalError(fmt.Errorf("the spec replicas field %q does not exist", paths.SpecReplicasPath))
 	}
-	is, _, _ := unstructured.NestedInt64(u.Object, paths.StatusReplicasPath.Fields()...) // 0 before the first status
+	is, _, _ := unstructured.NestedInt64(u.Object, paths.StatusReplicasPath.Fields()...) // 0 until the status has been written
 	scale.Spec.Replicas, scale.Status.Replicas = int32(wanted), int32(is)
-	scale.Status.Selector, _, _ = unstructured.NestedString(u.Object, paths.LabelSelectorPath.Fields()...) // optional
+	scale.Status.Selector, _, _ = unstructured.NestedString(u.Object, paths.LabelSelectorPath.Fields()...) // the label selector path is optional
 	return nil
 }
 
@@ -144,7 +145,7 @@ func scaleParts(obj api.Object) (wanted **int32, is int32, selector *metav1.Labe
 	return nil, 0, nil
 }
 
-// updateScale sets the number of replicas by way of the scale subresource.
+// updateScale sets a workload's replica count through the scale subresource.
 func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
 	if _, ok := q.Object.(*autoscalingv1.Scale); !ok && q.Verb == api.Update {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("expected input object type to be Scale, but %T", q.Object))

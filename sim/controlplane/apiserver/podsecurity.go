@@ -17,22 +17,22 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the admission plugins that check a pod's references and permissions: ServiceAccount, RuntimeClass, PodSecurity
-// (plugin/pkg/admission/{serviceaccount,runtimeclass}; k8s.io/pod-security-admission, whose checks are its library's).
-// Leaves out: exemptions, audit annotations, the overhead of a RuntimeClass.
+// Models the admission plugins that check a pod's references and privileges: ServiceAccount, RuntimeClass and
+// PodSecurity (plugin/pkg/admission/{serviceaccount,runtimeclass}; the checks come from the
+// k8s.io/pod-security-admission library). Leaves out: exemptions, audit annotations and RuntimeClass overhead.
 
-// The first minors whose servers have these plugins by default.
+// The first minor releases that enable the RuntimeClass and PodSecurity plugins by default.
 const (
 	runtimeClassSince = 18
 	podSecuritySince  = 23
 )
 
-// admitReferences refuses a pod whose ServiceAccount or RuntimeClass is not there.
+// admitReferences rejects a pod whose ServiceAccount or RuntimeClass does not exist.
 func (q *request) admitReferences(p *sim.Proc, pod *corev1.Pod) error {
 	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror {
 		return nil
 	}
-	// Upstream waits for the account default, which a controller creates with the namespace.
+	// The default ServiceAccount is not checked: upstream waits for a controller to create it with the namespace.
 	if name := pod.Spec.ServiceAccountName; name != "" && name != "default" && q.plugin("ServiceAccount") {
 		there, err := q.there(p, api.ServiceAccounts, q.Namespace, name)
 		if err == nil && !there {
@@ -52,7 +52,7 @@ func (q *request) admitReferences(p *sim.Proc, pod *corev1.Pod) error {
 	return nil
 }
 
-// there reports whether an object exists: in the cache, else in etcd.
+// objectExists reports whether an object exists, checking the watch cache first and then etcd.
 func (q *request) there(p *sim.Proc, res *api.Resource, namespace, name string) (bool, error) {
 	g := q.server.registryOf(res)
 	if g == nil {
@@ -67,7 +67,8 @@ func (q *request) there(p *sim.Proc, res *api.Resource, namespace, name string) 
 	return kv != nil, err
 }
 
-// podPolicy is what the labels of the request's namespace say of its pods; ok is false where they say nothing.
+// podSecurityPolicy returns the Pod Security policy set by the labels of the request's namespace. ok is false if they
+// impose no restrictions.
 func (q *request) podPolicy(p *sim.Proc) (said security.Policy, ok bool) {
 	if q.server.release.Minor < podSecuritySince || !q.plugin("PodSecurity") || q.Namespace == "" {
 		return said, false
@@ -76,11 +77,11 @@ func (q *request) podPolicy(p *sim.Proc) (said security.Policy, ok bool) {
 	if err != nil {
 		return said, false
 	}
-	said, _ = policyOf(ns.Labels) // what is wrong with them was told when they were written
+	said, _ = policyOf(ns.Labels) // invalid labels were reported when they were written
 	return said, said != unrestricted()
 }
 
-// policyOf reads a policy from a namespace's labels, with what is wrong with them.
+// policyOf parses the Pod Security labels of a namespace and returns any errors in them.
 func policyOf(labels map[string]string) (security.Policy, field.ErrorList) {
 	return security.PolicyToEvaluate(labels, unrestricted())
 }
@@ -90,7 +91,7 @@ func unrestricted() security.Policy {
 	return security.Policy{Enforce: all, Audit: all, Warn: all}
 }
 
-// violations says in which ways a pod is against a level; "": in none.
+// evaluatePodSecurity checks a pod against a Pod Security level.
 func (s *Server) violations(level security.LevelVersion, meta *metav1.ObjectMeta,
 	spec *corev1.PodSpec) policy.AggregateCheckResult {
 	if s.podChecks == nil {
@@ -102,7 +103,7 @@ func (s *Server) violations(level security.LevelVersion, meta *metav1.ObjectMeta
 	return policy.AggregateCheckResults(s.podChecks.EvaluatePod(level, meta, spec))
 }
 
-// enforce refuses a pod that its namespace does not allow.
+// enforcePodSecurity rejects a pod that violates its namespace's enforce level.
 func (q *request) enforce(p *sim.Proc, pod *corev1.Pod) error {
 	said, ok := q.podPolicy(p)
 	if !ok {
@@ -115,7 +116,7 @@ func (q *request) enforce(p *sim.Proc, pod *corev1.Pod) error {
 	return nil
 }
 
-// warnOfPods says how the pods of an object would be against what its namespace warns of.
+// warnPodSecurity adds a warning if obj, or the pods it would create, violate the namespace's warn level.
 func (q *request) warnOfPods(p *sim.Proc, obj api.Object) {
 	meta, spec := podOf(obj)
 	if spec == nil {
@@ -129,7 +130,7 @@ func (q *request) warnOfPods(p *sim.Proc, obj api.Object) {
 	}
 }
 
-// podOf returns the pod that an object is, or makes; nil: none.
+// podSpecOf returns the metadata and spec of a pod or of a workload's pod template. It returns nil for other kinds.
 func podOf(obj api.Object) (*metav1.ObjectMeta, *corev1.PodSpec) {
 	var t *corev1.PodTemplateSpec
 	switch o := obj.(type) {
@@ -156,8 +157,8 @@ func podOf(obj api.Object) (*metav1.ObjectMeta, *corev1.PodSpec) {
 	return &t.ObjectMeta, &t.Spec
 }
 
-// admitPolicy refuses labels of a namespace that name no level or version, and says which of its pods a stricter level
-// would not have allowed; old is nil for a new namespace.
+// admitPodSecurityLabels rejects invalid Pod Security labels on a Namespace, and warns about existing pods that violate
+// a stricter level. old is nil for a create.
 func (q *request) admitPolicy(ns, old *corev1.Namespace) error {
 	if q.server.release.Minor < podSecuritySince || !q.plugin("PodSecurity") {
 		return nil
@@ -182,13 +183,14 @@ func (q *request) admitPolicy(ns, old *corev1.Namespace) error {
 	return nil
 }
 
-// violators says which pods of a namespace are against a level, those with the same reasons together.
+// existingPodWarnings returns warnings for the pods in a namespace that violate a Pod Security level, grouped by
+// reason.
 func (s *Server) violators(namespace string, level security.LevelVersion) []string {
 	c := s.registryOf(api.Pods).cache
 	if c == nil {
 		return nil
 	}
-	pods := map[string][]string{} // names by reason
+	pods := map[string][]string{} // pod names by violation reason
 	var reasons []string
 	c.inOrder().Scan(func(key string) bool {
 		pod := c.object(c.get(key)).(*corev1.Pod)

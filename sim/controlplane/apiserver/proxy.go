@@ -14,11 +14,11 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the subresource proxy of pods, Services and nodes (ResourceLocation in pkg/registry/core, v1.36): the API
-// server sends a GET to a pod, to a ready endpoint or to a kubelet. Leaves out: other methods, rewriting links in
+// Models the proxy subresource of pods, Services and nodes (ResourceLocation in pkg/registry/core, v1.36): the API
+// server forwards a GET to a pod, a ready endpoint or a kubelet. Leaves out: other HTTP methods, and rewriting links in
 // pages.
 
-// proxy answers a request for [SCHEME:]NAME[:PORT]/proxy/PATH.
+// proxy serves a request for [SCHEME:]NAME[:PORT]/proxy/PATH.
 func (q *request) proxy(p *sim.Proc) (*api.Response, error) {
 	parts := strings.Split(q.Name, ":")
 	if len(parts) == 3 {
@@ -39,7 +39,7 @@ func (q *request) proxy(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Status: status, Body: body}, nil
 }
 
-// locate returns the address behind the name of a pod, a Service or a node.
+// proxyTarget returns the address to proxy to for the named pod, Service or node.
 func (q *request) locate(p *sim.Proc, name, port string) (string, error) {
 	if q.Resource == api.Nodes {
 		return q.kubeletOf(name, p)

@@ -18,7 +18,8 @@ import (
 	"ksim/sim/raft"
 )
 
-// plane is three machines with an etcd member and an API server each, and a client on another.
+// haFixture is a test setup with several machines that each run an etcd member and an API server, and a client on
+// another machine.
 type plane struct {
 	*bench
 	members map[string]*hardware.Process
@@ -84,7 +85,7 @@ func (pl *plane) clientOf(name string) api.Client {
 		User: "kubernetes-admin", UserAgent: "kubectl/v1.36.0"})
 }
 
-// leader names the machine of etcd's leader.
+// leader returns the machine of the etcd leader, or "".
 func (pl *plane) leader() string {
 	for _, name := range pl.names() {
 		if s, ok := pl.members[name].View().(*raft.Server); ok && s.Role() == "leader" {
@@ -94,7 +95,7 @@ func (pl *plane) leader() string {
 	return ""
 }
 
-// loseQuorum kills all members but the leader and returns its machine.
+// loseQuorum kills all etcd members except the leader and returns the leader's machine.
 func (pl *plane) loseQuorum() string {
 	survivor := pl.leader()
 	require.NotEmpty(pl.t, survivor)
@@ -106,7 +107,7 @@ func (pl *plane) loseQuorum() string {
 	return survivor
 }
 
-// timed sends a request and notes how long it took.
+// timedResult is the outcome and duration of an asynchronous request.
 type timed struct {
 	took time.Duration
 	err  error
@@ -150,7 +151,8 @@ func TestThreeServersShareOneStore(t *testing.T) {
 	assert.Len(t, endpointIPs(ep.resp.Object.(*corev1.Endpoints)), 3)
 }
 
-// The figures are those of truth 08: what each kind of request meets when two of three members are killed.
+// The expected timings come from recording 08, which shows how each kind of request fails when two of three etcd
+// members are killed.
 func TestQuorumLossTimings(t *testing.T) {
 	pl := newPlane(t, 3)
 	for i := range 3 {
@@ -210,7 +212,7 @@ func TestQuorumLossTimings(t *testing.T) {
 	assert.InDelta(t, 34.9, w.endedAt.Sub(t0).Seconds(), 1)
 }
 
-// rawTo sends a request without the retries of client-go.
+// sendRaw sends a request to the named server without client-go's retries.
 func (pl *plane) rawTo(name string, r *api.Request) *timed {
 	r.User = "kubernetes-admin"
 	began, result := pl.k.Now(), &timed{}
@@ -221,7 +223,7 @@ func (pl *plane) rawTo(name string, r *api.Request) *timed {
 	return result
 }
 
-// The figures are those of truth 16.
+// The expected timings come from recording 16.
 func TestServerWithoutAnyMemberExitsAfterTwentySeconds(t *testing.T) {
 	pl := newPlane(t, 3)
 	for _, name := range pl.names() {
@@ -258,7 +260,8 @@ func TestServerThatStartsWithoutQuorumExitsAfterAMinute(t *testing.T) {
 	assert.InDelta(t, 62.5, pl.exitsAt[survivor].Sub(began).Seconds(), 2.5)
 }
 
-// A stacked server whose own member is dead answers from its caches and lets everything else hang (truth/ha 02a).
+// A stacked API server whose local etcd member is down keeps serving from its caches, while all other requests hang (HA
+// recording 02a).
 func TestServerWhoseOwnMemberIsDeadHangsButKeepsItsCaches(t *testing.T) {
 	pl := newPlane(t, 3)
 	for i := range 3 {

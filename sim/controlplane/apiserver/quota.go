@@ -11,12 +11,12 @@ import (
 	"ksim/sim/api/quota"
 )
 
-// Models the admission plugin ResourceQuota (apiserver pkg/admission/plugin/resourcequota, v1.36): a new object, or
-// what a Service or a claim needs more after a change, is charged to the quotas of its namespace, or refused. Upstream
-// charges several at a time, and looks at what it has written itself; here GuaranteedUpdate stands for both. Leaves
-// out: resized pods, resources that are limited by default, quotas that the watch cache does not know yet.
+// Models the ResourceQuota admission plugin (apiserver pkg/admission/plugin/resourcequota, v1.36): a new object, or the
+// additional usage of an updated Service or PVC, is charged to its namespace's quotas or rejected. Upstream batches
+// charges and caches its own writes; ksim uses a guaranteed update instead of both. Leaves out: pod resizing, resources
+// that are limited by default, and quotas that are not yet in the watch cache.
 
-// inNamespace returns the cached objects of a resource in the request's namespace, in the order of their names.
+// cachedInNamespace returns the cached objects of a resource in the request's namespace, sorted by name.
 func (q *request) inNamespace(r *api.Resource) []api.Object {
 	c := q.server.registryOf(r).cache
 	if c == nil || q.Namespace == "" {
@@ -34,8 +34,8 @@ func (q *request) inNamespace(r *api.Resource) []api.Object {
 	return found
 }
 
-// admitQuota charges an object, less what old used, to all quotas that are about it. When a later one refuses, the
-// first stay charged until the quota controller counts again, as they do when the object is not stored in the end.
+// admitQuota charges an object's usage, minus that of old, to all matching quotas. If a later quota rejects it, or it
+// is not stored in the end, the earlier charges remain until the quota controller recalculates.
 func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 	grows := q.Subresource == "" && (q.Resource == api.Services || q.Resource == api.PersistentVolumeClaims)
 	if q.Resource == api.Events || old != nil && !grows || !q.plugin("ResourceQuota") {
@@ -49,7 +49,7 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 	return nil
 }
 
-// charge adds what an object uses to a quota.
+// chargeQuota adds an object's usage to one quota, or returns an error if that would exceed it.
 func (q *request) charge(p *sim.Proc, to *corev1.ResourceQuota, obj, old api.Object) error {
 	if len(q.tracked(to)) == 0 || !quota.Matches(to, obj) {
 		return nil
@@ -87,13 +87,13 @@ func (q *request) charge(p *sim.Proc, to *corev1.ResourceQuota, obj, old api.Obj
 		}
 		return change{object: next, keep: q.DryRun}, nil
 	})
-	if api.IsNotFound(err) { // it has just been deleted
+	if api.IsNotFound(err) { // the quota was just deleted
 		return nil
 	}
 	return err
 }
 
-// tracked returns the names in a quota's limits that are about the request's resource, sorted.
+// trackedResources returns the sorted names of the quota's hard limits that apply to the request's resource.
 func (q *request) tracked(of *corev1.ResourceQuota) []corev1.ResourceName {
 	var names []corev1.ResourceName
 	for _, name := range quota.Names(of.Status.Hard) {
@@ -104,7 +104,7 @@ func (q *request) tracked(of *corev1.ResourceQuota) []corev1.ResourceName {
 	return names
 }
 
-// exceeds says why a quota does not allow an object, nil if it does.
+// checkQuota returns an error if a quota does not allow an object.
 func (q *request) exceeds(r *corev1.ResourceQuota, obj api.Object, names []corev1.ResourceName,
 	usage corev1.ResourceList) error {
 	if pod, ok := obj.(*corev1.Pod); ok {

@@ -16,16 +16,16 @@ import (
 )
 
 // Models the RBAC authorizer (plugin/pkg/auth/authorizer/rbac/rbac.go, pkg/registry/rbac/validation/rule.go, v1.36) for
-// people and for impersonated users. Leaves out: the system's own components, which may do everything, and the rule
-// that users cannot grant more than they have.
+// human and impersonated users. Leaves out: the system's own components, which are allowed everything, and the
+// prevention of privilege escalation.
 
-// subject is who asks, and is held to the roles that are bound to him.
+// subject is a user, with their groups, whose requests are authorized by RBAC.
 type subject struct {
 	name   string
 	groups []string
 }
 
-// The groups that everybody belongs to who is known, and who may do everything (apiserver pkg/authentication/user).
+// Well-known user and group names (apiserver pkg/authentication/user).
 const (
 	authenticatedGroup = "system:authenticated"
 	mastersGroup       = "system:masters"
@@ -34,7 +34,8 @@ const (
 	anonymousUser      = "system:anonymous"
 )
 
-// subjectOf returns who is held to roles; ok is false for components and for the administrators that kubeadm makes.
+// subjectOf returns the RBAC subject of a request. ok is false for system components and kubeadm's administrators,
+// which ksim exempts from RBAC.
 func subjectOf(r *api.Request) (who subject, ok bool) {
 	if r.As != nil {
 		return impersonated(r.As), true
@@ -48,9 +49,9 @@ func subjectOf(r *api.Request) (who subject, ok bool) {
 	return subject{r.User, append(slices.Clone(r.Groups), authenticatedGroup)}, true
 }
 
-// adminUnbound reports whether kube-vip uses admin.conf before kubeadm init has created its bindings. Since v1.29 that
-// file has no rights until then (cmd/kubeadm/app/phases/kubeconfig EnsureAdminClusterRoleBinding). ksim holds only
-// kube-vip to that.
+// adminLacksBinding reports whether kube-vip is using admin.conf before kubeadm init has created its
+// ClusterRoleBinding. Since v1.29, that file grants no permissions until then (cmd/kubeadm/app/phases/kubeconfig
+// EnsureAdminClusterRoleBinding). ksim enforces this only for kube-vip.
 func (s *Server) adminUnbound(r *api.Request) bool {
 	if r.UserAgent != "kube-vip" || r.User != "kubernetes-admin" || s.release.Minor < 29 || r.Resource == nil ||
 		s.kernel.Broken("admin.conf needs a binding") {
@@ -61,7 +62,8 @@ func (s *Server) adminUnbound(r *api.Request) bool {
 	})
 }
 
-// impersonated adds the groups that go without saying (apiserver pkg/endpoints/filters/impersonation.go, v0.36).
+// impersonatedSubject returns the subject for an impersonation, including its implicit groups (apiserver
+// pkg/endpoints/filters/impersonation.go, v0.36).
 func impersonated(as *api.Impersonation) subject {
 	who := subject{as.User, slices.Clone(as.Groups)}
 	if account, ok := strings.CutPrefix(as.User, accountPrefix); ok && len(as.Groups) == 0 {
@@ -74,11 +76,11 @@ func impersonated(as *api.Impersonation) subject {
 	return who
 }
 
-// action is what somebody wants to do.
+// action holds the attributes of a request that are checked during authorization.
 type action struct {
-	verb, group, resource, name string // resource: with its subresource
-	namespace                   string // "": at the cluster scope
-	path                        string // of no resource
+	verb, group, resource, name string // resource includes the subresource, as in pods/log
+	namespace                   string // "" for a cluster-scoped request
+	path                        string // set only for a non-resource URL
 }
 
 func actionOf(r *api.Request) action {
@@ -97,7 +99,7 @@ func actionOf(r *api.Request) action {
 	if r.Subresource != "" {
 		a.resource += "/" + r.Subresource
 	}
-	if r.Verb == api.Create && r.Subresource == "" { // the URL has no name
+	if r.Verb == api.Create && r.Subresource == "" { // the URL of a create request has no name
 		a.name = ""
 	}
 	if connects(r.Subresource) {
@@ -106,20 +108,21 @@ func actionOf(r *api.Request) action {
 	if r.Resource.Namespaced {
 		a.namespace = r.Namespace
 	}
-	if r.FieldSelector != nil && r.Name == "" && (r.Verb == api.List || r.Verb == api.Watch) { // of one object
+	if r.FieldSelector != nil && r.Name == "" && (r.Verb == api.List || r.Verb == api.Watch) { // a metadata.name selector narrows the request to one object
 		a.name, _ = r.FieldSelector.RequiresExactMatch("metadata.name")
 	}
 	return a
 }
 
-// may reports whether roles that are bound to somebody allow an action. The error tells of roles that do not exist, and
-// of an etcd that does not answer.
+// isAllowed reports whether RBAC allows the subject to perform an action. The error reports missing roles or an
+// unavailable etcd.
 func (s *Server) may(p *sim.Proc, who subject, a action) (bool, error) {
 	allowed, _, err := s.decide(p, who, a)
 	return allowed, err
 }
 
-// decide is may with the reason why something is allowed (RBACAuthorizer.Authorize).
+// authorizeRBAC is like isAllowed, but also returns the reason why the action is allowed (upstream's
+// RBACAuthorizer.Authorize).
 func (s *Server) decide(p *sim.Proc, who subject, a action) (allowed bool, reason string, err error) {
 	if slices.Contains(who.groups, mastersGroup) || slices.Contains(who.groups, adminsGroup) || open(a, who.known()) ||
 		slices.Contains(s.options.authorizationMode, "AlwaysAllow") {
@@ -138,10 +141,10 @@ func (s *Server) decide(p *sim.Proc, who subject, a action) (allowed bool, reaso
 	return allowed, reason, err
 }
 
-// known reports whether somebody has said who he is.
+// isAuthenticated reports whether the subject is in the system:authenticated group.
 func (who subject) known() bool { return slices.Contains(who.groups, authenticatedGroup) }
 
-// binding is a RoleBinding or, without a namespace, a ClusterRoleBinding, with the subject for whom it was found.
+// binding is a RoleBinding or, if it has no namespace, a ClusterRoleBinding, together with the subject that matched.
 type binding struct {
 	name, namespace string
 	subjects        []rbacv1.Subject
@@ -149,7 +152,8 @@ type binding struct {
 	subject         rbacv1.Subject
 }
 
-// String describes it as a review does (rbac.go clusterRoleBindingDescriber, roleBindingDescriber, describeSubject).
+// String describes the binding as access reviews do (rbac.go clusterRoleBindingDescriber, roleBindingDescriber,
+// describeSubject).
 func (b *binding) String() string {
 	kind := "ClusterRoleBinding"
 	name := b.name
@@ -163,8 +167,8 @@ func (b *binding) String() string {
 	return fmt.Sprintf("%s %q of %s %q to %s %q", kind, name, b.role.Kind, b.role.Name, b.subject.Kind, subject)
 }
 
-// visitRules shows the rules that are bound to somebody at the cluster scope and in a namespace, "" for none, role by
-// role until that is enough (VisitRulesFor). The error is that of may.
+// visitRules calls visit with the rules of each role bound to the subject, cluster-wide and in the namespace if one is
+// given, until visit returns true (upstream's VisitRulesFor). Errors are as for isAllowed.
 func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
 	see func(*binding, []rbacv1.PolicyRule) bool) error {
 	var bindings []binding
@@ -208,7 +212,7 @@ func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
 	return fmt.Errorf("RBAC: %w", errors.Join(missing...))
 }
 
-// is reports whether a binding names somebody (appliesToUser).
+// matches reports whether a binding's subject entry refers to this user (upstream's appliesToUser).
 func (who subject) is(x rbacv1.Subject, namespace string) bool {
 	switch x.Kind {
 	case rbacv1.UserKind:
@@ -258,8 +262,8 @@ func (a action) allowedBy(rule rbacv1.PolicyRule) bool {
 		(len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, a.name))
 }
 
-// open reports whether everybody may do it, or everybody who is known: the roles system:discovery, system:basic-user
-// and system:public-info-viewer.
+// isAllowedByDefault reports whether the system:discovery, system:basic-user or system:public-info-viewer role allows
+// an action, to all users or to all authenticated ones.
 func open(a action, known bool) bool {
 	if a.path == "" {
 		return known && strings.HasPrefix(a.resource, "selfsubject") && strings.HasPrefix(a.group, "auth") &&
@@ -271,7 +275,8 @@ func open(a action, known bool) bool {
 		(public || known && slices.Contains([]string{"api", "apis", "openapi"}, first))
 }
 
-// refusal words why a request is forbidden (apiserver pkg/endpoints/handlers/responsewriters/errors.go).
+// forbiddenError returns the error that explains why the action is forbidden (apiserver
+// pkg/endpoints/handlers/responsewriters/errors.go).
 func (a action) refusal(user string, why error) error {
 	reason := ""
 	if why != nil {

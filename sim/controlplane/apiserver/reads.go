@@ -19,12 +19,12 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models whether the cache or etcd answers a read (apiserver pkg/storage/cacher/delegator.go, v0.36): a GET without a
-// resourceVersion and an exact list go to etcd, linearizably; a list without one asks etcd only for its revision and
-// waits for the cache (from v1.31), and so does a streaming list; everything else comes from the cache. Leaves out:
-// lists at an old revision from snapshots.
+// Models whether a read is served from the watch cache or from etcd (apiserver pkg/storage/cacher/delegator.go, v0.36):
+// a GET without a resourceVersion and an exact list are linearizable etcd reads; since v1.31, a list without a
+// resourceVersion fetches only etcd's revision and waits for the cache, as does a streaming list; everything else is
+// served from the cache. Leaves out: serving lists at old revisions from cache snapshots.
 
-// get answers with one object.
+// get serves a GET of one object or of its Scale.
 func (q *request) get(p *sim.Proc) (*api.Response, error) {
 	obj, err := q.getObject(p)
 	if err != nil {
@@ -37,7 +37,7 @@ func (q *request) get(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: obj, Status: 200}, nil
 }
 
-// addTable gives an answer the table that the request asks for.
+// addTable adds a table to the response if the request asked for one.
 func (s *Server) addTable(r *api.Request, resp *api.Response) {
 	switch {
 	case !r.Table:
@@ -48,7 +48,7 @@ func (s *Server) addTable(r *api.Request, resp *api.Response) {
 	}
 }
 
-// table has the columns of this server's release, and ages by its clock.
+// table renders objects with the columns of this server's release and with ages based on its clock.
 func (s *Server) table(r *api.Resource, objects []api.Object) *metav1.Table {
 	return table.Make(r, objects, s.process.Machine().Clock().Now(), s.release.Minor)
 }
@@ -101,7 +101,7 @@ func parseRevision(text string) (int64, error) {
 	return revision, nil
 }
 
-// awaitReady waits until the cache has content.
+// awaitReady waits until the watch cache is ready or the request times out.
 func (q *request) awaitReady(p *sim.Proc) error {
 	ready := sim.NewFuture[struct{}]()
 	q.cache.onReady(func() { ready.Resolve(struct{}{}, nil) })
@@ -112,20 +112,20 @@ func (q *request) awaitReady(p *sim.Proc) error {
 	return nil
 }
 
-// awaitFresh waits until the cache has reached a revision.
+// awaitFresh waits until the watch cache has reached a revision.
 func (q *request) awaitFresh(p *sim.Proc, revision int64, force bool) error {
 	if q.cache.revision >= revision {
 		return nil
 	}
 	fresh := sim.NewFuture[struct{}]()
 	q.cache.whenFresh(revision, force, func(err error) { fresh.Resolve(struct{}{}, err) })
-	_, err := fresh.Await(p, sim.Forever) // ends by itself after three seconds
+	_, err := fresh.Await(p, sim.Forever) // whenFresh times out on its own after three seconds
 	p.Because(q.cause)
 	return err
 }
 
-// fromCacheAtOnce reports whether the request is a list that the cache answers without waiting, as informers' first
-// ones.
+// canListImmediately reports whether the request is a list that the watch cache can serve without waiting, such as an
+// informer's initial list.
 func (q *request) fromCacheAtOnce() bool {
 	return q.Verb == api.List && q.ResourceVersion == "0" && q.cache != nil && q.cache.ready && q.Continue == "" &&
 		q.ResourceVersionMatch != metav1.ResourceVersionMatchExact
@@ -149,12 +149,12 @@ func (q *request) list(p *sim.Proc) (*api.Response, error) {
 		if wanted, err = q.currentRevision(p); err != nil {
 			return nil, err
 		}
-		if !q.cache.ready { // it has lost its content meanwhile
+		if !q.cache.ready { // the cache became unready during the etcd call
 			return q.listUnready(p, wanted)
 		}
 	}
 	if err := q.awaitFresh(p, wanted, q.server.release.ConsistentListFromCache); err != nil {
-		if consistent && !q.SendInitialEvents { // the cache did not get there in time
+		if consistent && !q.SendInitialEvents { // the cache did not catch up in time, so fall back to etcd
 			return q.listEtcd(p, 0, false)
 		}
 		return nil, err
@@ -162,7 +162,7 @@ func (q *request) list(p *sim.Proc) (*api.Response, error) {
 	return q.listCached()
 }
 
-// listUnready is a list while the cache has no content.
+// listUnready handles a list while the watch cache is not ready.
 func (q *request) listUnready(p *sim.Proc, wanted int64) (*api.Response, error) {
 	if q.server.release.ResilientWatchCacheInitialization {
 		if q.Limit > 0 && (q.LabelSelector == nil || q.LabelSelector.Empty()) &&
@@ -180,7 +180,7 @@ func (q *request) listUnready(p *sim.Proc, wanted int64) (*api.Response, error) 
 	return q.list(p)
 }
 
-// currentRevision asks etcd, linearizably, how far its store is (etcd3/store.go GetCurrentResourceVersion).
+// currentRevision fetches etcd's current revision with a linearizable read (etcd3/store.go GetCurrentResourceVersion).
 func (q *request) currentRevision(p *sim.Proc) (int64, error) {
 	resp, err := q.client.Range(p, &raft.RangeRequest{Key: []byte(q.Resource.Prefix), CountOnly: true}, q.within())
 	if err != nil {
@@ -190,7 +190,7 @@ func (q *request) currentRevision(p *sim.Proc) (int64, error) {
 	return resp.Header.Revision, nil
 }
 
-// keyPrefix returns what the keys that a list looks at begin with.
+// keyPrefix returns the etcd key prefix of the objects in scope.
 func (q *request) keyPrefix(scope scopeKey) string {
 	if q.Resource.Namespaced && scope.namespace != "" {
 		return q.Resource.Prefix + scope.namespace + "/"
@@ -198,7 +198,7 @@ func (q *request) keyPrefix(scope scopeKey) string {
 	return q.Resource.Prefix
 }
 
-// listCached lists what the cache has, in the order of keys.
+// listCached serves a list from the watch cache, in key order.
 func (q *request) listCached() (*api.Response, error) {
 	f, scope, err := newFilter(q.Request)
 	if err != nil {
@@ -206,7 +206,7 @@ func (q *request) listCached() (*api.Response, error) {
 	}
 	c := q.cache
 	l := &listing{q: q, filter: f, revision: c.revision}
-	if q.ResourceVersion != "0" { // with 0 the limit is ignored
+	if q.ResourceVersion != "0" { // the limit is ignored for resourceVersion 0
 		l.limit = q.Limit
 	}
 	prefix := q.keyPrefix(scope)
@@ -227,7 +227,7 @@ func (q *request) listCached() (*api.Response, error) {
 				return false
 			}
 			if l.full() && plain(&f, &scope) {
-				l.left++ // nobody needs to see it
+				l.left++ // only count objects beyond the limit, without decoding them
 				return true
 			}
 			v := c.get(key)
@@ -237,30 +237,30 @@ func (q *request) listCached() (*api.Response, error) {
 	return l.response(), nil
 }
 
-// plain reports whether a list takes all objects under its prefix.
+// selectsAll reports whether a list matches every object under its key prefix.
 func plain(f *filter, scope *scopeKey) bool { return f.empty() && scope.name == "" && scope.node == "" }
 
 func sortedKeys(on map[string]*entry) []string {
 	keys := make([]string, 0, len(on))
-	for key := range on { // any order: sorted below
+	for key := range on { // any order: the keys are sorted below
 		keys = append(keys, key)
 	}
 	sort.Strings(keys)
 	return keys
 }
 
-// listing collects the items of a list.
+// listBuilder collects the items of a list response.
 type listing struct {
 	q        *request
 	filter   filter
 	limit    int64
 	revision int64
 	items    []api.Object
-	left     int64 // how many there are beyond the limit
+	left     int64 // number of matching objects beyond the limit
 	lastKey  string
 }
 
-// add takes an object if it is wanted; false ends the list.
+// add appends an object if it matches the list's scope and filter. It returns false when iteration can stop.
 func (l *listing) add(v *version, obj api.Object, scope scopeKey) bool {
 	if scope.name != "" && obj.GetName() != scope.name || scope.namespace != "" && l.q.Resource.Namespaced &&
 		obj.GetNamespace() != scope.namespace || !onNode(obj, scope.node) || !l.filter.matchesObject(obj) {
@@ -268,7 +268,7 @@ func (l *listing) add(v *version, obj api.Object, scope scopeKey) bool {
 	}
 	if l.full() {
 		l.left++
-		return l.filter.empty() // with a selector nobody is told how many are left
+		return l.filter.empty() // with a selector, the remaining count is not reported, so stop here
 	}
 	l.items = append(l.items, obj)
 	l.lastKey = string(v.kv.Key)
@@ -277,7 +277,7 @@ func (l *listing) add(v *version, obj api.Object, scope scopeKey) bool {
 
 func (l *listing) full() bool { return l.limit > 0 && int64(len(l.items)) == l.limit }
 
-// onNode reports whether a pod is bound to the node, if one is wanted.
+// isOnNode reports whether obj is a pod bound to the given node. An empty node matches everything.
 func onNode(obj api.Object, node string) bool {
 	pod, ok := obj.(*corev1.Pod)
 	return node == "" || ok && pod.Spec.NodeName == node
@@ -294,7 +294,8 @@ func (l *listing) response() *api.Response {
 	return resp
 }
 
-// listEtcd reads a list from etcd: at a revision if exact, else the newest; or the next page.
+// listEtcd serves a list from etcd: the next page if there is a continue token, the given revision if exact is set, and
+// otherwise the latest revision.
 func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response, error) {
 	f, scope, err := newFilter(q.Request)
 	if err != nil {
@@ -335,7 +336,7 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 	return l.response(), nil
 }
 
-// listFailed words what a list at an old revision meets (etcd3/errors.go).
+// listError converts an etcd error from a list into an API error (etcd3/errors.go).
 func (q *request) listFailed(err error) error {
 	switch {
 	case err == error(raft.ErrCompacted) && q.Continue != "":
@@ -347,7 +348,7 @@ func (q *request) listFailed(err error) error {
 	case err == error(raft.ErrCompacted):
 		return apierrors.NewResourceExpired("The resourceVersion for the provided list is too old.")
 	case err == error(raft.ErrFutureRev):
-		wanted, _ := parseRevision(q.ResourceVersion) // was parsed before
+		wanted, _ := parseRevision(q.ResourceVersion) // cannot fail: the revision was parsed earlier
 		return tooLarge(wanted, q.cacheRevision())
 	}
 	return q.etcdFailed(err)
@@ -360,8 +361,7 @@ func (q *request) cacheRevision() int64 {
 	return q.cache.revision
 }
 
-// A continue token holds the list's revision and the last key (apiserver pkg/storage/continue.go); clients do not look
-// inside.
+// continueToken returns an opaque token that holds a list's revision and last key (apiserver pkg/storage/continue.go).
 func continueToken(revision int64, key string) string {
 	return base64.RawURLEncoding.EncodeToString([]byte(formatRevision(revision) + " " + key))
 }
@@ -377,7 +377,7 @@ func parseContinue(token string) (key string, revision int64, err error) {
 	return "", 0, apierrors.NewBadRequest("invalid continue token: continue key is not valid: illegal base64 data")
 }
 
-// watch opens a watch, on the cache if there is one.
+// watch opens a watch, using the watch cache if the resource has one.
 func (q *request) watch(call *hardware.Call) {
 	c := q.cache
 	wanted, err := parseRevision(q.ResourceVersion)
@@ -409,8 +409,8 @@ func (q *request) watch(call *hardware.Call) {
 	}
 }
 
-// startWatcher sends what the watcher has missed since the revision it names, or the whole state if it names none, and
-// registers it for what comes.
+// startWatcher sends the events after the given revision, or the current state if the revision is 0, and then registers
+// the watcher for future events.
 func (q *request) startWatcher(w *watcher, from int64) {
 	c := q.cache
 	if from == 0 {
@@ -426,7 +426,7 @@ func (q *request) startWatcher(w *watcher, from int64) {
 			}
 		}
 		if w.scope.node != "" && c.touched[w.scope.node] <= from {
-			missed = nil // as mostly when a kubelet opens its watch of pods again
+			missed = nil // nothing to replay, which is typical when a kubelet reopens its pod watch
 		}
 		if err := c.since(from, missed); err != nil {
 			w.call.Send(&api.WatchEvent{Type: api.Error, Err: err})
@@ -442,12 +442,12 @@ func (q *request) sendState(w *watcher) {
 	list := &request{Request: q.Request, server: q.server, cache: c}
 	resp, err := list.listCached()
 	if err != nil {
-		return // the filter was good before
+		return // cannot happen: the selectors were validated when the watch opened
 	}
 	q.sendItems(w, resp.Items)
 }
 
-// inScope reports whether an event is one that the groups of the watcher would have shown it.
+// inScope reports whether an event matches the watcher's namespace, name and node.
 func (w *watcher) inScope(ev *cacheEvent) bool {
 	s := w.scope
 	if s.node != "" && nodeOf(ev.current) != s.node && nodeOf(ev.previous) != s.node {
@@ -461,7 +461,8 @@ func (w *watcher) inScope(ev *cacheEvent) bool {
 	return s.name == "" || s.name == name
 }
 
-// watchLifetime is what the client asked for, else 30 to 60 minutes (apiserver pkg/endpoints/handlers/get.go).
+// watchLifetime returns the timeout that the client requested, or else a random one, by default between 30 and 60
+// minutes (apiserver pkg/endpoints/handlers/get.go).
 func (q *request) watchLifetime() time.Duration {
 	if q.TimeoutSeconds > 0 {
 		return time.Duration(q.TimeoutSeconds) * time.Second

@@ -19,12 +19,14 @@ import (
 )
 
 // Models the generic registry (apiserver pkg/registry/generic/registry/store.go, pkg/registry/rest, v0.36): the steps
-// of create and update around the storage. Leaves out: creation by update, except for real clients.
+// of a create or update before and after storage. Leaves out: create-on-update, except for real clients.
 
-// optimisticLock is what a writer is told whose object is out of date (registry/store.go OptimisticLockErrorMsg).
+// optimisticLockMessage is the conflict message for an update with a stale resourceVersion (registry/store.go
+// OptimisticLockErrorMsg).
 const optimisticLock = "the object has been modified; please apply your changes to the latest version and try again"
 
-// generateTries is how often a generated name is drawn (registry/store.go maxNameGenerationCreateAttempts).
+// maxGenerateNameAttempts is how many generated names a create tries (registry/store.go
+// maxNameGenerationCreateAttempts).
 const generateTries = 8
 
 func (q *request) createObject(p *sim.Proc) (*api.Response, error) {
@@ -112,7 +114,8 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 	return stored, err
 }
 
-// ttl returns the etcd lease that an object of the resource is stored with, 0 for none: Events go after --event-ttl.
+// etcdLease returns the ID of the etcd lease to store the object with, or 0 for none. Only Events have one; they expire
+// after --event-ttl.
 func (q *request) ttl(p *sim.Proc) (int64, error) {
 	if q.Resource != api.Events {
 		return 0, nil
@@ -124,7 +127,7 @@ func (q *request) ttl(p *sim.Proc) (int64, error) {
 	return lease, nil
 }
 
-// updateObject serves PUT and PATCH of an object or its status.
+// updateObject serves a PUT or PATCH of an object or its status.
 func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	reason := "Updated"
 	if q.Verb == api.Patch {
@@ -143,7 +146,7 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	stored, err := q.update(p, reason, func(existing api.Object) (change, error) {
 		generation = existing.GetGeneration()
 		if q.Object != nil {
-			q.Object.SetResourceVersion(version) // as it came: the try before may have set it
+			q.Object.SetResourceVersion(version) // restore the client's value, which a previous attempt may have overwritten
 		}
 		o = q.ownershipOf(existing)
 		next, err := q.wantedBy(o, existing, nil)
@@ -169,16 +172,16 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: stored, Status: 200}, nil
 }
 
-// unattended says what a real cluster would do with a new object, and ksim does not.
+// unmodeledWarning returns a warning if a real cluster would act on the new object but ksim does not, and "" otherwise.
 func (q *request) unattended(stored api.Object) string {
 	if q.Resource == api.APIServices && stored.GetName() == metrics.APIService ||
-		q.Outside && q.Resource.Definition != nil { // its operator may be another real client
+		q.Outside && q.Resource.Definition != nil { // the operator may itself be an external client
 		return ""
 	}
 	return cmp.Or(q.Resource.WarningOf(stored), warnings.Unattended(stored))
 }
 
-// warn says what is deprecated or odd about an object that was written.
+// addWarnings adds the deprecation, consistency and Pod Security warnings for a written object.
 func (q *request) warn(p *sim.Proc, stored api.Object) {
 	if q.forPeople() && q.Subresource == "" {
 		q.warnings = append(q.warnings, warnings.Of(q.server.release, stored)...)
@@ -186,7 +189,7 @@ func (q *request) warn(p *sim.Proc, stored api.Object) {
 	}
 }
 
-// wanted is what the client wants the object to become: the body, or the patched object.
+// desiredObject returns the state that the client requests: the request body or the patched object.
 func (q *request) wanted(existing api.Object) (api.Object, error) {
 	if q.Verb == api.Patch {
 		return q.patched(existing)
@@ -205,7 +208,8 @@ func (q *request) wanted(existing api.Object) (api.Object, error) {
 	return obj, nil
 }
 
-// prepareUpdate checks versions and has the strategy look at the new object.
+// prepareUpdate checks an update's resourceVersion and UID, then runs defaulting, admission and validation on the new
+// object.
 func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	switch version := next.GetResourceVersion(); {
 	case version == "" || version == "0":
@@ -217,7 +221,7 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	case version != existing.GetResourceVersion():
 		return q.conflict(optimisticLock)
 	}
-	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() { // a patch fails validation
+	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() { // for a patch, validation catches a changed UID instead
 		return q.conflict(uidMismatch(next.GetUID(), existing.GetUID()))
 	}
 	api.SetDefaults(next)
@@ -249,7 +253,8 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	return q.admitQuota(p, next, existing)
 }
 
-// checkView applies the rules that hold only in the client's version. old is nil for a new object.
+// validateClientVersion applies the validation rules that are specific to the client's API version. old is nil for a
+// create.
 func (q *request) checkView(obj, old api.Object) error {
 	if q.View == nil || q.Resource != api.Events || q.View.GVK.Version != "v1" {
 		return nil
@@ -269,8 +274,8 @@ func uidMismatch(wanted, is types.UID) string {
 	return fmt.Sprintf("Precondition failed: UID in precondition: %v, UID in object meta: %v", wanted, is)
 }
 
-// deletable reports whether an update takes the last thing away that kept a deleted object (store.go
-// ShouldDeleteDuringUpdate).
+// shouldDeleteDuringUpdate reports whether an update removes the last finalizer that holds a terminating object
+// (store.go ShouldDeleteDuringUpdate).
 func deletable(existing, next api.Object) bool {
 	if existing.GetDeletionTimestamp() == nil || len(next.GetFinalizers()) > 0 {
 		return false
@@ -282,13 +287,13 @@ func deletable(existing, next api.Object) bool {
 	return grace == nil || *grace == 0
 }
 
-// allowUnconditionalUpdate reports whether an object may be replaced without saying which version
+// allowUnconditionalUpdate reports whether a resource can be updated without a resourceVersion
 // (pkg/registry/*/strategy.go AllowUnconditionalUpdate, v1.36).
 func allowUnconditionalUpdate(r *api.Resource) bool {
 	return r != api.Leases && r != api.PodDisruptionBudgets && r != api.FlowSchemas && r != api.PriorityLevelConfigurations
 }
 
-// checkPreconditions compares what a delete demands with the object.
+// checkPreconditions checks a delete request's UID and resourceVersion preconditions against the object.
 func (q *request) checkPreconditions(obj api.Object) error {
 	if q.Preconditions == nil {
 		return nil
@@ -303,7 +308,7 @@ func (q *request) checkPreconditions(obj api.Object) error {
 	return nil
 }
 
-// now is the server's clock in the API's resolution of a second, as it reads when it was written as text.
+// now returns the server's clock in UTC, truncated to seconds as API timestamps are when serialized.
 func (s *Server) now() metav1.Time {
 	return metav1.NewTime(s.process.Machine().Clock().Now().UTC().Truncate(timeResolution))
 }

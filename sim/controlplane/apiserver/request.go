@@ -19,35 +19,35 @@ import (
 	"ksim/sim/hardware"
 )
 
-// mutatingTimeout ends writes before --request-timeout does (apiserver pkg/endpoints/handlers/create.go
+// mutatingTimeout caps the timeout of writes below --request-timeout (apiserver pkg/endpoints/handlers/create.go
 // requestTimeoutUpperBound, v0.36).
 const mutatingTimeout = 34 * time.Second
 
-// handshakeTimeout is that of client-go (transport/cache.go, v0.36).
+// handshakeTimeout is client-go's TLS handshake timeout (transport/cache.go, v0.36).
 const handshakeTimeout = 10 * time.Second
 
 var errHandshake = errors.New("net/http: TLS handshake timeout")
 
-// errUnknownAuthority ends the connection of a client that trusts another authority than the one that has signed the
-// server's certificate: one of a cluster that was here before.
+// errUnknownAuthority is returned to a client that trusts a different CA than the one that signed the server's
+// certificate, such as that of an earlier cluster on the same machines.
 var errUnknownAuthority = errors.New("tls: failed to verify certificate: x509: certificate signed by unknown authority")
 
-// request is one request that is being worked on.
+// request is the server-side state of an API request in progress.
 type request struct {
 	*api.Request
-	call     *hardware.Call // nil: the server asks itself
+	call     *hardware.Call // nil for the server's own loopback requests
 	server   *Server
-	cache    *watchCache // of the resource; nil without --watch-cache
-	client   etcdClient  // of the resource
+	cache    *watchCache // the resource's watch cache, or nil if it has none
+	client   etcdClient  // the resource's etcd client
 	deadline sim.Time
 	mutating bool
-	accepted bool // a watch whose client has been told that it is open
+	accepted bool // the client has been notified that its watch is open
 	warnings []string
-	cause    sim.EventID // of the request: what is done for it is its consequence, whatever etcd waited for
-	failedBy sim.EventID // why etcd did not do its part
+	cause    sim.EventID // the request's trace cause, which is restored after each wait for etcd
+	failedBy sim.EventID // the trace event that caused an etcd or webhook failure
 }
 
-// handle is where every request arrives.
+// handle is the entry point for every request.
 func (s *Server) handle(call *hardware.Call) {
 	if !s.serving {
 		s.hold(call)
@@ -91,7 +91,7 @@ func (s *Server) handle(call *hardware.Call) {
 	s.admit(call, r)
 }
 
-// admit works on a request whose user is known, if that user may do what it asks.
+// authorizeAndDispatch authorizes an authenticated request and dispatches it if it is allowed.
 func (s *Server) admit(call *hardware.Call, r *api.Request) {
 	if s.roles && s.adminUnbound(r) {
 		refuse(call, r, actionOf(r).refusal(r.User, nil))
@@ -111,11 +111,11 @@ func (s *Server) admit(call *hardware.Call, r *api.Request) {
 	s.dispatch(call, r)
 }
 
-// checkDates returns the error of a request for which a certificate is not valid now. The client checks that of the
-// server by its own clock, when it connects. The server checks that of the client and its authority by its clock, for
-// each request (apiserver pkg/authentication/request/x509).
+// checkCertValidity returns an error if a certificate involved in a request is expired or not yet valid. The client
+// checks the server's certificate against its own clock when it connects. The server checks the client's certificate
+// and CA against its clock on every request (apiserver pkg/authentication/request/x509).
 func (s *Server) checkDates(call *hardware.Call, r *api.Request) error {
-	if r.Authority == "" { // the server itself, or a probe, which does not check
+	if r.Authority == "" { // loopback requests and probes do not verify certificates
 		return nil
 	}
 	if err := call.Handshake(func() error { return s.verifiedBy(r.Machine) }); err != nil {
@@ -127,7 +127,8 @@ func (s *Server) checkDates(call *hardware.Call, r *api.Request) error {
 	return nil
 }
 
-// verifiedBy returns why a client on that machine refuses the server's certificate, nil if it accepts it.
+// verifyServingCert returns the error with which a client on the given machine rejects the server's certificate, or
+// nil.
 func (s *Server) verifiedBy(machine string) error {
 	client := s.process.Machine().Datacenter().Sender(machine)
 	if client == nil {
@@ -137,14 +138,14 @@ func (s *Server) verifiedBy(machine string) error {
 	if s.certificate.Check(now) == nil {
 		return nil
 	}
-	if s.release.Minor >= 17 { // it looks at its files each minute (apiserver pkg/server/dynamiccertificates)
+	if s.release.Minor >= 17 { // since v1.17 the server reloads its certificate every minute (apiserver pkg/server/dynamiccertificates)
 		s.readCertificate()
 	}
 	s.noteExpiry(s.certificate.Expired(now))
 	return s.certificate.Check(now)
 }
 
-// noteExpiry notes whether clients refuse the server's certificate.
+// setCertExpired records whether clients reject the server's certificate as expired.
 func (s *Server) noteExpiry(now bool) {
 	if s.refused == now {
 		return
@@ -157,16 +158,16 @@ func (s *Server) noteExpiry(now bool) {
 	s.process.Changed()
 }
 
-// readCertificate reads the certificate that the server shows.
+// readCertificate loads the server's serving certificate from disk.
 func (s *Server) readCertificate() {
 	text, err := s.process.ReadFile(s.options.tlsCertFile)
 	if err != nil {
-		return // without the flag it makes one for itself
+		return // without --tls-cert-file, the server uses a self-signed certificate
 	}
-	s.certificate, _ = hardware.ParseCertificate(text) // without dates it is always valid
+	s.certificate, _ = hardware.ParseCertificate(text) // an unparsable certificate has no dates and is treated as always valid
 }
 
-// refuse answers that a request is forbidden.
+// replyForbidden responds to a request with 403 Forbidden.
 func refuse(call *hardware.Call, r *api.Request, why error) {
 	if r.Resource == nil {
 		call.Reply(&api.Response{Status: 403, Body: why.Error()})
@@ -175,7 +176,7 @@ func refuse(call *hardware.Call, r *api.Request, why error) {
 	call.Fail(apierrors.NewForbidden(r.Resource.GroupResource(), actionOf(r).name, why))
 }
 
-// dispatch works on a request whose user may do what it asks.
+// dispatch routes an authorized request to its handler.
 func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 	if r.Discover {
 		s.discover(call)
@@ -210,7 +211,7 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 	s.work(call, r)
 }
 
-// work answers a request for a resource that is stored.
+// serveResource handles a request for a stored resource.
 func (s *Server) work(call *hardware.Call, r *api.Request) {
 	q := s.newRequest(r)
 	q.call = call
@@ -230,12 +231,12 @@ func (s *Server) work(call *hardware.Call, r *api.Request) {
 	}
 }
 
-// hold keeps a request until the server serves: its TCP connection is accepted, but nobody shakes hands. Go's clients
-// give a handshake up after ten seconds. That is done here for them, since connections have no handshake of their
-// own.
+// deferUntilServing holds a request that arrives after the port is open but before the server completes TLS handshakes.
+// Go clients abandon a handshake after ten seconds; that timeout is applied here because simulated connections have no
+// handshake.
 func (s *Server) hold(call *hardware.Call) {
 	s.held = append(s.held, call)
-	if r, ok := call.Request.(*api.Request); !ok || r.Resource == nil { // probes have time-outs of their own
+	if r, ok := call.Request.(*api.Request); !ok || r.Resource == nil { // probes have their own timeouts
 		return
 	}
 	s.scope.After(handshakeTimeout, "TLS handshake", func() {
@@ -249,7 +250,7 @@ func (s *Server) newRequest(r *api.Request) *request {
 	g := s.registryOf(r.Resource)
 	q := &request{Request: r, server: s, cache: g.cache, client: g.client, cause: s.kernel.Cause()}
 	limit := s.options.requestTimeout
-	if r.SendInitialEvents { // it is a watch
+	if r.SendInitialEvents { // a streaming list has the timeout of a watch
 		limit = time.Duration(cmp.Or(r.TimeoutSeconds, int64(s.options.minRequestTimeout))) * time.Second
 	}
 	switch r.Verb {
@@ -257,19 +258,20 @@ func (s *Server) newRequest(r *api.Request) *request {
 		q.mutating = true
 		limit = min(limit, mutatingTimeout)
 	}
-	if r.Within > 0 { // client-go sends its own time-out as ?timeout=
+	if r.Within > 0 { // client-go sends its timeout to the server as ?timeout=
 		limit = min(limit, r.Within)
 	}
 	q.deadline = s.kernel.Now().Add(limit)
 	return q
 }
 
-// Run answers what may have to wait.
+// Run handles a request that may need to block.
 func (q *request) Run(p *sim.Proc) { q.answer(q.do, p) }
 
-// answer runs a verb and sends what it returns. It is the last who knows the call.
+// respond runs a verb handler and sends its result to the client. It then releases the call, which must not be used
+// afterward.
 func (q *request) answer(verb func(*sim.Proc) (*api.Response, error), p *sim.Proc) {
-	waitedFor := !q.SendInitialEvents && !q.Streams // a server that stops does not wait for watches and streams
+	waitedFor := !q.SendInitialEvents && !q.Streams // shutdown does not wait for watches and streams
 	if waitedFor {
 		q.server.began()
 	}
@@ -296,11 +298,11 @@ func (q *request) answer(verb func(*sim.Proc) (*api.Response, error), p *sim.Pro
 	q.call.Release()
 }
 
-// check refuses what no verb could do anything with.
+// validateRequest rejects a request with an unknown subresource, a missing namespace or body, or an invalid patch.
 func (q *request) check() error {
 	switch {
 	case !q.Resource.HasSub(q.Subresource), q.Subresource != "" && !served[q.Subresource],
-		q.Subresource == "ephemeralcontainers" && q.server.release.Minor < 23: // its feature gate is off
+		q.Subresource == "ephemeralcontainers" && q.server.release.Minor < 23: // the EphemeralContainers feature gate is off before v1.23
 		return apierrors.NewGenericServerResponse(404, string(q.Verb), q.Resource.GroupResource(), q.Name, "", 0, true)
 	case !q.Resource.Namespaced:
 		q.Namespace = ""
@@ -316,12 +318,12 @@ func (q *request) check() error {
 	return nil
 }
 
-// served are the subresources that ksim has.
+// servedSubresources is the set of subresources that ksim implements.
 var served = map[string]bool{"status": true, "binding": true, "eviction": true, "scale": true, "finalize": true,
 	"approval": true, "resize": true, "ephemeralcontainers": true, "log": true, "exec": true, "attach": true,
 	"portforward": true, "token": true, "proxy": true}
 
-// do runs the verbs that may wait.
+// do executes a request that may block.
 func (q *request) do(p *sim.Proc) (*api.Response, error) {
 	if err := q.askWebhooks(p); err != nil {
 		return nil, err
@@ -377,7 +379,7 @@ func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
 	return nil, apierrors.NewMethodNotSupported(q.Resource.GroupResource(), string(q.Verb))
 }
 
-// component names the requester as the trace does: the program of its User-Agent.
+// component returns the requester's name for the trace, which is the program name in its User-Agent.
 func (q *request) component() string {
 	name, _, _ := strings.Cut(q.UserAgent, "/")
 	if name == "" {
@@ -386,7 +388,7 @@ func (q *request) component() string {
 	return name
 }
 
-// levelOf says for whom a write is: heartbeats, renewals of locks and the writes of probes are routine.
+// traceLevel returns the trace level of a write. Heartbeats, lock renewals and probe writes are routine.
 func (q *request) levelOf(obj, old api.Object) sim.Level {
 	switch q.Resource {
 	case api.Endpoints:
@@ -409,24 +411,25 @@ func (q *request) levelOf(obj, old api.Object) sim.Level {
 	return sim.Detail
 }
 
-// leaderAnnotation holds the record of a lock that is not a Lease (client-go tools/leaderelection/resourcelock, up to
-// v0.23).
+// leaderAnnotation holds the leader election record on Endpoints and ConfigMap locks (client-go
+// tools/leaderelection/resourcelock, up to v0.23).
 const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader"
 
-// renewsLock reports whether a write to Endpoints only renews a leader's lock.
+// isLockRenewal reports whether a write to an Endpoints object renews a leader election lock without changing its
+// holder.
 func renewsLock(obj, old api.Object) bool {
 	record, was := obj.GetAnnotations()[leaderAnnotation], old.GetAnnotations()[leaderAnnotation]
 	return record != was && lockHolder(record) == lockHolder(was)
 }
 
-// lockHolder takes the holder from a record, which client-go writes with holderIdentity first.
+// lockHolder extracts holderIdentity from a leader election record, where client-go writes it first.
 func lockHolder(record string) string {
 	_, rest, _ := strings.Cut(record, `"holderIdentity":"`)
 	holder, _, _ := strings.Cut(rest, `"`)
 	return holder
 }
 
-// onlyHeartbeat reports whether a node's status differs at most in its heartbeat times.
+// isHeartbeatOnly reports whether a Node status update changes nothing but heartbeat times.
 func onlyHeartbeat(obj, old *corev1.Node) bool {
 	if len(obj.Status.Conditions) != len(old.Status.Conditions) || len(obj.Status.Images) != len(old.Status.Images) ||
 		len(obj.Status.Addresses) != len(old.Status.Addresses) || obj.Status.NodeInfo != old.Status.NodeInfo {
@@ -441,14 +444,14 @@ func onlyHeartbeat(obj, old *corev1.Node) bool {
 	return true
 }
 
-// isAnonymous reports whether a request has no credentials, as those of health checks.
+// isAnonymous reports whether a request has no credentials, as is the case for health probes.
 func isAnonymous(r *api.Request) bool {
 	return r.Token == "" && (r.User == "" || r.User == anonymousUser && (r.As == nil || r.As.User == anonymousUser))
 }
 
-// authorize lets everybody pass once the authorizer knows its roles. Until then RBAC answers 403, and only those
-// pass who need no roles: the API server itself, kubelets (the Node authorizer) and the group system:masters (apiserver
-// pkg/authorization/authorizerfactory NewPrivilegedGroups). kubeadm's admin.conf was in that group before v1.29.
+// authorizeDuringStartup returns a 403 error while the RBAC authorizer has not yet synced its roles. It exempts those
+// who need no roles: the API server itself, kubelets (through the Node authorizer) and system:masters (apiserver
+// pkg/authorization/authorizerfactory NewPrivilegedGroups), which included kubeadm's admin.conf before v1.29.
 func (s *Server) authorize(r *api.Request) error {
 	if s.rolesKnown || r.User == loopbackUser || strings.HasPrefix(r.User, "system:node:") {
 		return nil

@@ -20,11 +20,11 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the questions to an API server who somebody is and what he may do (pkg/registry/authentication and
-// authorization, pkg/apis/authorization/validation, pkg/serviceaccount/{jwt,claims}.go, v1.36). Leaves out: signatures
-// of tokens, bootstrap tokens, the Node authorizer, selectors, and what a certificate says besides names and groups.
+// Models authentication and authorization reviews (pkg/registry/authentication and authorization,
+// pkg/apis/authorization/validation, pkg/serviceaccount/{jwt,claims}.go, v1.36). Leaves out: token signatures,
+// bootstrap tokens, the Node authorizer, selectors, and certificate attributes other than names and groups.
 
-// review fills in the answer to a question.
+// review handles a review request and returns the object with its status filled in.
 func (s *Server) review(p *sim.Proc, r *api.Request) (api.Object, error) {
 	code := 0
 	if !s.release.Serves(r.Resource) {
@@ -55,13 +55,13 @@ func (s *Server) review(p *sim.Proc, r *api.Request) (api.Object, error) {
 	return answer, nil
 }
 
-// question is what the reviews of access have in common.
+// accessAttributes holds the attributes common to all kinds of access review.
 type question struct {
 	resource *authorizationv1.ResourceAttributes
 	path     *authorizationv1.NonResourceAttributes
 }
 
-// reviewAccess answers whether somebody may do something.
+// reviewAccess validates an access review and fills in its status.
 func (s *Server) reviewAccess(p *sim.Proc, r *api.Request, answer api.Object) error {
 	var wrong field.ErrorList
 	switch o := answer.(type) {
@@ -120,7 +120,7 @@ func checkSubject(s *authorizationv1.SubjectAccessReviewSpec) field.ErrorList {
 	return nil
 }
 
-// status says whether somebody may do it. held is false for who may do everything.
+// accessReviewStatus evaluates an access review. usesRBAC is false for users who are allowed everything.
 func (s *Server) status(p *sim.Proc, who subject, held bool,
 	q question) authorizationv1.SubjectAccessReviewStatus {
 	var a action
@@ -142,7 +142,7 @@ func (s *Server) status(p *sim.Proc, who subject, held bool,
 	return authorizationv1.SubjectAccessReviewStatus{Allowed: allowed, Reason: reason}
 }
 
-// reviewRules lists what the user of a request may do in a namespace.
+// reviewRules lists the rules that apply to the request's user in a namespace.
 func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 	namespace string) (status authorizationv1.SubjectRulesReviewStatus) {
 	add := func(_ *binding, rules []rbacv1.PolicyRule) bool {
@@ -161,7 +161,7 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 	if !held {
 		who = subject{r.User, []string{mastersGroup, authenticatedGroup}}
 	}
-	if !s.roles { // pkg/authorization/authorizerfactory/builtin.go
+	if !s.roles { // without RBAC, everything is allowed (pkg/authorization/authorizerfactory/builtin.go)
 		all := []string{"*"}
 		add(nil, []rbacv1.PolicyRule{{Verbs: all, APIGroups: all, Resources: all}, {Verbs: all, NonResourceURLs: all}})
 	} else if err := s.visitRules(p, who, namespace, add); err != nil {
@@ -170,7 +170,8 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 	return status
 }
 
-// userOf is who has sent a request, with his groups: a certificate of kubeadm names them.
+// userOf returns a request's user and groups. For kubeadm's users, the groups are those in the certificates that
+// kubeadm issues.
 func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 	if who, held := subjectOf(r); held {
 		info := authenticationv1.UserInfo{Username: who.name, Groups: who.groups}
@@ -183,7 +184,7 @@ func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 	switch {
 	case strings.HasPrefix(r.User, "system:node:"):
 		info.Groups = []string{"system:nodes", authenticatedGroup}
-	case r.User == "kubernetes-admin" && release.Minor >= 29: // cmd/kubeadm/app/phases/kubeconfig, v1.29
+	case r.User == "kubernetes-admin" && release.Minor >= 29: // admin.conf left system:masters in v1.29 (cmd/kubeadm/app/phases/kubeconfig)
 		info.Groups = []string{adminsGroup, authenticatedGroup}
 	case strings.HasPrefix(r.User, "kubernetes-"):
 		info.Groups = []string{mastersGroup, authenticatedGroup}
@@ -191,26 +192,26 @@ func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 	return info
 }
 
-// extraAs converts the extra attributes of a user: each API group has a type of its own for them.
+// convertExtra converts a user's extra attributes between the equivalent types of different API groups.
 func extraAs[To, From ~[]string](extra map[string]From) map[string]To {
 	if len(extra) == 0 {
 		return nil
 	}
 	converted := map[string]To{}
-	for key, values := range extra { // any order: fills a map
+	for key, values := range extra { // any order: entries are copied into another map
 		converted[key] = To(values)
 	}
 	return converted
 }
 
-// authenticate finds out whose token a request has, and returns the request as that user's. It may ask to be taken for
-// somebody else, if its user may do that. Errors: those that the client gets, 401 and 403.
+// authenticate resolves a request's bearer token and returns a copy of the request for that user. It also authorizes
+// impersonation, if requested. It returns a 401 or 403 error on failure.
 func (s *Server) authenticate(p *sim.Proc, r *api.Request) (*api.Request, error) {
 	status := s.reviewToken(p, &authenticationv1.TokenReviewSpec{Token: r.Token})
 	if !status.Authenticated {
 		return nil, apierrors.NewUnauthorized("Unauthorized")
 	}
-	own := *r // the client may send its own again
+	own := *r // copy the request, because the client may resend the original
 	r = &own
 	r.User = status.User.Username
 	who := subject{r.User, status.User.Groups}
@@ -230,13 +231,13 @@ func (s *Server) authenticate(p *sim.Proc, r *api.Request) (*api.Request, error)
 	return r, nil
 }
 
-// readStaticTokens reads the file of --token-auth-file, whose lines are: token,user,uid,"group,group" (apiserver
-// pkg/authentication/token/tokenfile). A real server does not start with a malformed line; this one skips it.
+// readStaticTokens reads the --token-auth-file, whose lines have the form token,user,uid,"group,group" (apiserver
+// pkg/authentication/token/tokenfile). A real server refuses to start with a malformed line; ksim skips it.
 func (s *Server) readStaticTokens() {
 	if s.options.tokenAuthFile == "" {
 		return
 	}
-	text, _ := s.process.ReadFile(s.options.tokenAuthFile) // the server has not started without it
+	text, _ := s.process.ReadFile(s.options.tokenAuthFile) // cannot fail: startup has already checked the file
 	s.staticTokens = map[string]authenticationv1.UserInfo{}
 	for line := range strings.Lines(string(text)) {
 		if row, err := csv.NewReader(strings.NewReader(line)).Read(); err == nil && len(row) >= 3 && row[0] != "" {
@@ -247,7 +248,7 @@ func (s *Server) readStaticTokens() {
 	}
 }
 
-// reviewToken says whose token it is: of a user in --token-auth-file, of a ServiceAccount, or nobody's.
+// reviewToken authenticates a token as a user from --token-auth-file or as a ServiceAccount.
 func (s *Server) reviewToken(p *sim.Proc, spec *authenticationv1.TokenReviewSpec) authenticationv1.TokenReviewStatus {
 	if user, ok := s.staticTokens[spec.Token]; ok {
 		return authenticationv1.TokenReviewStatus{Authenticated: true, User: user}
@@ -301,7 +302,8 @@ func (s *Server) reviewToken(p *sim.Proc, spec *authenticationv1.TokenReviewSpec
 	return status
 }
 
-// checkClaims looks whether a token is still good: its time, its account, and what it is bound to (claims.go Validate).
+// checkClaims checks that a token has not expired and that its ServiceAccount and bound object still exist (claims.go
+// Validate).
 func (s *Server) checkClaims(p *sim.Proc, claims *tokenClaims) error {
 	if s.process.Machine().Clock().Now().Unix() > claims.Expiry {
 		return errors.New("service account token has expired")

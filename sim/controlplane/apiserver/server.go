@@ -18,15 +18,16 @@ import (
 
 const (
 	componentName = "kube-apiserver"
-	// loopbackUser is whom the API server is to itself (apiserver pkg/authentication/user APIServerUser).
+	// loopbackUser is the user name of the API server's requests to itself (apiserver pkg/authentication/user
+	// APIServerUser).
 	loopbackUser = "system:apiserver"
-	// Settings of every etcd client (apiserver pkg/storage/storagebackend/factory/etcd3.go, v0.36).
+	// Connection settings of every etcd client (apiserver pkg/storage/storagebackend/factory/etcd3.go, v0.36).
 	etcdDialTimeout      = 20 * time.Second
 	etcdKeepAliveTime    = 30 * time.Second
 	etcdKeepAliveTimeout = 10 * time.Second
 )
 
-// Server is one kube-apiserver.
+// Server is one running kube-apiserver instance.
 type Server struct {
 	process     *hardware.Process
 	kernel      *sim.Kernel
@@ -36,78 +37,79 @@ type Server struct {
 	options     options
 	random      *sim.Stream
 	machineName string
-	authority   string           // who has signed its certificate
-	podChecks   policy.Evaluator // of Pod Security; nil: not needed yet
+	authority   string           // the CA that signed the serving certificate
+	podChecks   policy.Evaluator // the Pod Security evaluator, created on first use
 
-	certificate, ca hardware.Certificate // its own, and that of its clients' authority
-	refused         bool                 // by clients, because its certificate has expired
+	certificate, ca hardware.Certificate // the serving certificate and the client CA certificate
+	refused         bool                 // clients reject the serving certificate because it has expired
 	view            *View
-	advertised      []byte // the value of the keys that refresh puts
+	advertised      []byte // the encoded Endpoints object that renewLeaseKey writes
 
 	http     *hardware.Server
 	serving  bool
-	held     []*hardware.Call // came before: the port is open, nobody shakes hands yet
-	inflight int              // requests that are being worked on, without watches
+	held     []*hardware.Call // requests that arrived after the port opened but before serving began
+	inflight int              // number of requests in progress, excluding watches
 	idle     sim.Signal
 
-	etcd          etcdClient // of what is no resource: compaction, leases of endpoints
-	etcdCluster   uint64     // who answered it last
+	etcd          etcdClient // client for non-resource keys, used for compaction and endpoint leases
+	etcdCluster   uint64     // ID of the etcd cluster that last responded
 	registries    map[*api.Resource]*registry
-	custom        custom // what CustomResourceDefinitions make
+	custom        custom // state of CRDs and custom resources
 	catalog       catalog
-	caches        []*watchCache // in the order of the API's resources
+	caches        []*watchCache // all watch caches, in resource order
 	unreadyCaches int
 	eventLeases   eventLeases
-	tokens        *corev1.ProjectedVolumeSource // tokenSource
+	tokens        *corev1.ProjectedVolumeSource // cached result of tokenSource
 	endpoints     endpointReconciler
 	webhooks      webhookClients
-	kubelets      *hardware.Transport // nil: none was asked anything yet
+	kubelets      *hardware.Transport // transport to kubelets, created on first use
 
 	etcdHealth, etcdReadiness *etcdCheck
 	doneHooks                 map[string]bool
 	hooksDone                 bool
-	staticTokens              map[string]authenticationv1.UserInfo // of --token-auth-file
-	roles                     bool                                 // --authorization-mode has RBAC
+	staticTokens              map[string]authenticationv1.UserInfo // users from --token-auth-file, by token
+	roles                     bool                                 // --authorization-mode includes RBAC
 	rolesKnown, rolesMade     bool
 	terminating               bool
 }
 
-// registry is where the objects of one resource are.
+// registry is the storage of one resource: its etcd client and watch cache.
 type registry struct {
-	cache  *watchCache // nil without --watch-cache
+	cache  *watchCache // nil if the resource is not cached
 	client etcdClient
 }
 
-// View is what observers see of an API server. It is published as its process's view.
+// View is the API server state that observers can read. It is published as the process's view.
 type View struct {
 	server  *Server
 	changes uint64
 }
 
-// Ready reports whether /readyz would answer ok, as far as the last checks of etcd said.
+// Ready reports whether /readyz would return ok, based on the latest etcd checks.
 func (v *View) Ready() bool {
 	s := v.server
 	return s.hooksDone && !s.terminating && s.etcdHealth.last == nil && s.etcdReadiness.last == nil
 }
 
-// Started reports whether the server has started up and is not being stopped: what /readyz asks besides etcd.
+// Started reports whether the server has finished starting and is not shutting down, which is all that /readyz requires
+// apart from etcd.
 func (v *View) Started() bool { return v.server.hooksDone && !v.server.terminating }
 
-// Checked returns when the last checks of etcd began: long ago if nobody asks for the server's health.
+// Checked returns when the latest etcd checks started. That can be long ago if nothing probes the server.
 func (v *View) Checked() sim.Time {
-	if !v.Started() { // its checks may not be there yet
+	if !v.Started() { // the etcd checks may not have been created yet
 		return v.server.kernel.Now()
 	}
 	return min(v.server.etcdHealth.lastAt, v.server.etcdReadiness.lastAt)
 }
 
-// Expired reports whether clients refuse the server because its certificate has expired.
+// Expired reports whether clients reject the server's certificate as expired.
 func (v *View) Expired() bool { return v.server.refused }
 
-// EtcdCluster returns the ID of the etcd cluster that the server keeps its data in; 0 before the first answer.
+// EtcdCluster returns the ID of the etcd cluster that stores the server's data, or 0 before the first response.
 func (v *View) EtcdCluster() uint64 { return v.server.etcdCluster }
 
-// Changes counts what may have changed the answer.
+// Changes returns a counter that increases whenever the view may have changed.
 func (v *View) Changes() uint64 { return v.changes }
 
 func (v *View) note() {
@@ -115,8 +117,8 @@ func (v *View) note() {
 	v.server.process.Changed()
 }
 
-// Main is kube-apiserver of a version (v1.36.0), as a process runs it: argv is its arguments without the program's
-// name. A version that ksim does not know ends the process.
+// Main runs the given version of kube-apiserver, such as v1.36.0, in process p. argv excludes the program name. The
+// process exits if ksim does not support the version.
 func (f *Family) Main(p *hardware.Process, argv []string, version string) {
 	release, err := api.ParseRelease(version)
 	if err != nil {
@@ -146,9 +148,9 @@ func (f *Family) start(p *hardware.Process, release *api.Release, argv []string)
 	if s.options.advertiseAddress == "" {
 		s.options.advertiseAddress = p.Machine().IP()
 	}
-	ca, _ := p.ReadFile(s.options.clientCAFile) // without the flag it is the first
+	ca, _ := p.ReadFile(s.options.clientCAFile) // without --client-ca-file, the cluster's original CA is assumed
 	s.authority = controlplane.AuthorityOf(ca)
-	s.ca, _ = hardware.ParseCertificate(ca) // without dates it is always valid
+	s.ca, _ = hardware.ParseCertificate(ca) // an unparsable certificate has no dates and is treated as always valid
 	s.readCertificate()
 	s.view = &View{server: s}
 	s.eventLeases.server, s.endpoints.server = s, s
@@ -157,14 +159,14 @@ func (f *Family) start(p *hardware.Process, release *api.Release, argv []string)
 	p.Go("main", s.run)
 }
 
-// newEtcdClient makes one more client of etcd: every resource has its own, with its own connections and back-off.
+// newEtcdClient creates an etcd client. Each resource has its own, with separate connections and backoff.
 func (s *Server) newEtcdClient() etcdClient { return s.family.connect(s) }
 
-// etcdEndpoints returns the members of etcd that the server uses.
+// etcdEndpoints returns the etcd endpoints that the server can use.
 func (s *Server) etcdEndpoints() []string {
 	servers := s.options.etcdServers
 	if s.release.EtcdByFirstName && strings.HasPrefix(servers[0], "https://") {
-		return servers[:1] // the certificates of the others have only their own names
+		return servers[:1] // the other members fail TLS verification, since their certificates lack the first host's name
 	}
 	return servers
 }
@@ -177,7 +179,8 @@ func connectEtcd(s *Server) etcdClient {
 	return client
 }
 
-// etcdUnreachable is what gRPC logs when it cannot connect to a member (grpc clientconn.go createTransport).
+// etcdUnreachable is the message that gRPC logs when it cannot connect to an etcd member (grpc clientconn.go
+// createTransport).
 type etcdUnreachable struct {
 	endpoint string
 	err      error
@@ -188,7 +191,7 @@ func (u etcdUnreachable) String() string {
 		"desc = %q", u.endpoint, u.err)
 }
 
-// buildRegistries makes the storage of every resource; the caches begin to fill at once.
+// buildRegistries creates the storage of every commonly used resource and starts its watch cache.
 func (s *Server) buildRegistries() {
 	for _, r := range api.Resources() {
 		if r.Rare {
@@ -196,7 +199,7 @@ func (s *Server) buildRegistries() {
 		}
 		g := &registry{client: s.newEtcdClient()}
 		s.registries[r] = g
-		if s.options.watchCache && r != api.Events { // see directWatch
+		if s.options.watchCache && r != api.Events { // Events are never cached; see directWatch
 			g.cache = newWatchCache(s, r, g.client)
 			s.caches = append(s.caches, g.cache)
 			s.unreadyCaches++
@@ -206,7 +209,7 @@ func (s *Server) buildRegistries() {
 	s.etcd = s.newEtcdClient()
 }
 
-// registryOf returns the storage of a resource, nil if the server does not serve it.
+// registryOf returns the storage of a resource, or nil if the server does not serve it.
 func (s *Server) registryOf(r *api.Resource) *registry {
 	if g := s.registries[r]; g != nil || !r.Rare {
 		return g
@@ -214,7 +217,7 @@ func (s *Server) registryOf(r *api.Resource) *registry {
 	return s.rareRegistry(r)
 }
 
-// cacheReady is called by each cache when it has content.
+// onCacheReady recounts the unready watch caches. Each cache calls it when it becomes ready.
 func (s *Server) cacheReady() {
 	s.unreadyCaches = 0
 	for _, c := range s.caches {
@@ -225,7 +228,8 @@ func (s *Server) cacheReady() {
 	s.view.note()
 }
 
-// listen opens the port. Connections are accepted from now on, but nobody shakes hands before the server serves.
+// listen opens the secure port. Connections are accepted from then on, but TLS handshakes wait until the server is
+// serving.
 func (s *Server) listen() bool {
 	http, err := s.process.Serve(s.options.securePort, s.handle)
 	if err != nil {
@@ -237,7 +241,7 @@ func (s *Server) listen() bool {
 	return true
 }
 
-// serve begins to answer.
+// serve starts handling requests, beginning with the deferred ones.
 func (s *Server) serve() {
 	s.serving = true
 	held := s.held
@@ -258,7 +262,7 @@ func (s *Server) ended() {
 	}
 }
 
-// internal runs a request of the server to itself, as its controllers do by way of the loopback connection.
+// loopback executes a request from the server to itself, as its built-in controllers do over the loopback connection.
 func (s *Server) internal(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	r.User, r.UserAgent = loopbackUser, componentName
 	q := s.newRequest(r)

@@ -85,7 +85,8 @@ func TestComponentsAreForbiddenUntilRolesAreKnown(t *testing.T) {
 		`cannot get resource "configmaps" in API group "" in the namespace "kube-system"`, texts[0])
 }
 
-// Since v1.29 the administrator's rights come from a ClusterRoleBinding, so a starting server refuses them, too.
+// Since v1.29, the administrator's permissions come from a ClusterRoleBinding, so a starting server denies the
+// administrator too.
 func TestSystemMastersNeedNoRolesWhileTheServerStarts(t *testing.T) {
 	for _, test := range []struct {
 		minor     int
@@ -211,9 +212,9 @@ func TestPriorityOfAPodIsThatOfItsClass(t *testing.T) {
 		"no PriorityClass with name nobody was found")
 }
 
-// v1.12 to v1.16 keep the system's classes for kube-system; preemptionPolicy comes with v1.19.
+// v1.12 to v1.16 restrict the system PriorityClasses to kube-system. preemptionPolicy is set only since v1.19.
 func TestSystemClassesOfOlderReleases(t *testing.T) {
-	for minor, allowed := range map[int]bool{11: true, 12: false, 16: false, 17: true} { // any order: benches of their own
+	for minor, allowed := range map[int]bool{11: true, 12: false, 16: false, 17: true} { // any order: each release has its own server
 		b := newBenchOf(t, minor).ready()
 		pod := newPod("a")
 		pod.Spec.PriorityClassName = "system-node-critical"

@@ -22,14 +22,15 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models the allocation of cluster IPs and node ports (pkg/registry/core/service, v1.36). An address is taken by a key
-// of its own in etcd: an IPAddress from v1.33 on. Leaves out: the bitmap that releases before have, ServiceCIDR
-// objects, clusters with IPv6 or dual stack, the repair loops.
+// Models the allocation of cluster IPs and node ports (pkg/registry/core/service, v1.36). Each allocated IP has its own
+// etcd key, which since v1.33 is an IPAddress object. Leaves out: the allocation bitmap of earlier releases,
+// ServiceCIDR objects, IPv6 and dual-stack clusters, and the repair loops.
 
-// addressesSince is the first minor whose cluster IPs are objects (pkg/features MultiCIDRServiceAllocator: GA 1.33).
+// ipAddressObjectsSince is the first minor release that stores allocated cluster IPs as IPAddress objects (pkg/features
+// MultiCIDRServiceAllocator: GA in v1.33).
 const addressesSince = 33
 
-// addressKey is where a taken cluster IP stands.
+// addressKey returns the etcd key that marks a cluster IP as allocated.
 func (s *Server) addressKey(address string) []byte {
 	if s.release.Minor < addressesSince {
 		return []byte("/registry/ranges/serviceips/" + address)
@@ -37,8 +38,9 @@ func (s *Server) addressKey(address string) []byte {
 	return []byte(api.IPAddresses.Key("", address))
 }
 
-// addressValue is what stands there (pkg/registry/core/service/ipallocator/ipallocator.go). Its UID is made of the
-// address: nobody holds on to it.
+// addressValue returns the encoded IPAddress object for an allocated IP
+// (pkg/registry/core/service/ipallocator/ipallocator.go). Its UID is derived from the address, since nothing refers to
+// it.
 func (q *request) addressValue(address string, svc *corev1.Service) []byte {
 	sum := sha256.Sum256([]byte(address))
 	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: address, CreationTimestamp: q.server.now(),
@@ -52,13 +54,12 @@ func (q *request) addressValue(address string, svc *corev1.Service) []byte {
 	return value
 }
 
-// allocateTries is how many random addresses are tried.
+// maxAllocateAttempts is how many random IPs are tried before the range is reported as full.
 const allocateTries = 64
 
 func nothing() {}
 
-// allocate gives a new Service what it needs of scarce things; release gives it back when the Service could not be
-// stored.
+// allocate assigns a new Service its cluster IP and node ports. Call release if the Service cannot be stored.
 func (q *request) allocate(p *sim.Proc, obj api.Object) (release func(), err error) {
 	svc, ok := obj.(*corev1.Service)
 	if !ok {
@@ -87,13 +88,13 @@ func (q *request) allocate(p *sim.Proc, obj api.Object) (release func(), err err
 	return func() { q.server.releaseAddress(address) }, nil
 }
 
-// refuseField says that a field of a Service has a value that this cluster cannot give it.
+// invalidServiceField returns an Invalid error for a Service field whose value the cluster cannot provide.
 func (q *request) refuseField(svc *corev1.Service, at *field.Path, value any, why string) error {
 	return apierrors.NewInvalid(q.Resource.GVK.GroupKind(), svc.Name, field.ErrorList{field.Invalid(at, value, why)})
 }
 
-// checkFamilies refuses a Service that needs IPv6, which no cluster here has (storage/alloc.go initIPFamilies). One
-// without an address and without a selector may name any family.
+// checkFamilies rejects a Service that requires IPv6, which simulated clusters lack (storage/alloc.go initIPFamilies).
+// A headless Service without a selector may use any family.
 func (q *request) checkFamilies(svc *corev1.Service) error {
 	s, at := &svc.Spec, field.NewPath("spec")
 	if s.Type == corev1.ServiceTypeExternalName || s.ClusterIP == corev1.ClusterIPNone && len(s.Selector) == 0 {
@@ -118,10 +119,10 @@ func (q *request) checkFamilies(svc *corev1.Service) error {
 	return nil
 }
 
-// outOfRange says why an address is not one of the cluster's range for Services, "" if it is one.
+// outOfRangeReason returns why an IP is outside the Service IP range, or "" if it is inside.
 func (s *Server) outOfRange(address string) string {
 	prefix, err := netip.ParsePrefix(firstOf(s.options.serviceCIDR))
-	ip, _ := netip.ParseAddr(address) // one that is none lies in no range
+	ip, _ := netip.ParseAddr(address) // an invalid IP is in no range
 	switch {
 	case err != nil, prefix.Contains(ip) && ip != prefix.Masked().Addr() && prefix.Contains(ip.Next()):
 		return ""
@@ -140,7 +141,7 @@ func setFamilies(svc *corev1.Service) {
 	}
 }
 
-// allocateAddress takes the address that the Service asks for, or a random one.
+// allocateAddress allocates the cluster IP that the Service requests, or a random one.
 func (q *request) allocateAddress(p *sim.Proc, svc *corev1.Service) (string, error) {
 	if wanted := svc.Spec.ClusterIP; wanted != "" {
 		why := q.server.outOfRange(wanted)
@@ -171,7 +172,7 @@ func (q *request) allocateAddress(p *sim.Proc, svc *corev1.Service) (string, err
 	return "", apierrors.NewInternalError(fmt.Errorf("failed to allocate a serviceIP: range is full"))
 }
 
-// takeAddress makes the address's key unless it exists.
+// tryAllocateAddress creates the etcd key for an IP and reports whether the IP was free.
 func (q *request) takeAddress(p *sim.Proc, address string, svc *corev1.Service) (taken bool, err error) {
 	key := q.server.addressKey(address)
 	resp, err := q.client.Txn(p, &raft.TxnRequest{
@@ -185,17 +186,17 @@ func (q *request) takeAddress(p *sim.Proc, address string, svc *corev1.Service) 
 	return resp.Succeeded, nil
 }
 
-// releaseAddress gives an address back, in its own time.
+// releaseAddress frees an allocated IP asynchronously.
 func (s *Server) releaseAddress(address string) {
 	client := s.registryOf(api.Services).client
 	s.scope.Go("release "+address, func(p *sim.Proc) {
 		key := s.addressKey(address)
 		_, _ = client.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{DeleteRange: &raft.DeleteRangeRequest{Key: key}}}},
-			s.options.requestTimeout) // a lost address stays taken, as until the real repair loop comes
+			s.options.requestTimeout) // on failure the IP leaks, as it does upstream until the repair loop runs
 	})
 }
 
-// randomAddress draws from the upper part of the range: the lower is for addresses that users choose
+// randomAddress picks an IP from the upper part of the Service range. The lower part is reserved for user-chosen IPs
 // (pkg/registry/core/service/ipallocator, offset min(max(16, size/16), 256)).
 func (s *Server) randomAddress() (string, error) {
 	prefix, err := netip.ParsePrefix(firstOf(s.options.serviceCIDR))
@@ -210,7 +211,7 @@ func (s *Server) randomAddress() (string, error) {
 	return addressAt(prefix, offset+s.random.Int64N(size-1-offset)), nil
 }
 
-// addressAt returns the nth address of a range.
+// addressAt returns the n-th address of a prefix.
 func addressAt(prefix netip.Prefix, n int64) string {
 	b := prefix.Masked().Addr().As4()
 	v := uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])
@@ -223,8 +224,8 @@ func firstOf(list string) string {
 	return first
 }
 
-// allocateNodePorts draws a port for each port of a Service that needs one and has none. The Service keeps the
-// ports that it had, even if the range has changed since.
+// allocateNodePorts assigns a random node port to each Service port that needs one and has none. The ports in existing
+// stay valid even if the range has changed since they were allocated.
 func (q *request) allocateNodePorts(svc *corev1.Service, had ...int32) error {
 	if svc.Spec.Type != corev1.ServiceTypeNodePort && svc.Spec.Type != corev1.ServiceTypeLoadBalancer {
 		return nil
@@ -262,7 +263,7 @@ func (q *request) allocateNodePorts(svc *corev1.Service, had ...int32) error {
 	return nil
 }
 
-// nodePorts returns the ports that other Services have, as far as the cache knows.
+// usedNodePorts returns the node ports of all other Services in the watch cache.
 func (s *Server) nodePorts(namespace, name string) map[int32]bool {
 	used := map[int32]bool{}
 	c := s.registryOf(api.Services).cache
@@ -292,7 +293,8 @@ func portRange(text string) (low, high int32, err error) {
 	return int32(a), int32(b), nil
 }
 
-// keepAllocated has a Service that replaces another keep its addresses, and gives it what its new type needs.
+// updateAllocations carries a Service's IPs and node ports over to its update, and allocates whatever its new type
+// needs.
 func (q *request) keepAllocated(p *sim.Proc, next, old *corev1.Service) error {
 	if next.Spec.Type == corev1.ServiceTypeExternalName {
 		return nil
@@ -331,7 +333,7 @@ func (q *request) keepAllocated(p *sim.Proc, next, old *corev1.Service) error {
 	return q.allocateNodePorts(next, had...)
 }
 
-// deleted does what follows the removal of an object.
+// afterDelete releases the cluster IP of a deleted Service.
 func (q *request) deleted(obj api.Object) {
 	if svc, ok := obj.(*corev1.Service); ok && svc.Spec.ClusterIP != "" && svc.Spec.ClusterIP != corev1.ClusterIPNone {
 		q.server.releaseAddress(svc.Spec.ClusterIP)

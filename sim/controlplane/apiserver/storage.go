@@ -13,31 +13,32 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models the API server's storage (apiserver pkg/storage/etcd3/store.go, v0.36): objects under their keys, optimistic
-// concurrency by the key's modification revision. Leaves out: encryption at rest, transformers, size estimates.
+// Models the API server's storage layer (apiserver pkg/storage/etcd3/store.go, v0.36): each object is stored under its
+// own key, with optimistic concurrency based on the key's modification revision. Leaves out: encryption at rest,
+// transformers and size estimates.
 
-// etcdClient is what an API server uses of etcd's client; raft.Client has more.
+// etcdClient is the subset of raft.Client that an API server uses.
 type etcdClient interface {
 	Range(p *sim.Proc, r *raft.RangeRequest, within time.Duration) (*raft.RangeResponse, error)
 	Txn(p *sim.Proc, r *raft.TxnRequest, within time.Duration) (*raft.TxnResponse, error)
 	LeaseGrant(p *sim.Proc, r *raft.LeaseGrantRequest, within time.Duration) (*raft.LeaseGrantResponse, error)
 	Compact(p *sim.Proc, r *raft.CompactionRequest, within time.Duration) (*raft.CompactionResponse, error)
-	// Turn has the client choose its next endpoint as after n more requests.
+	// AdvanceRoundRobin advances the client's round-robin endpoint selection by n requests.
 	Turn(n int)
-	// WaitConnected waits at most within for the first connection.
+	// WaitConnected waits for the first connection, up to the given timeout.
 	WaitConnected(p *sim.Proc, within time.Duration) error
-	// Watch opens a watch: on gets each response; after one that is Canceled nothing comes.
+	// Watch opens a watch and calls on for each response. A Canceled response is the last one.
 	Watch(r *raft.WatchRequest, on func(*raft.WatchResponse)) (cancel func())
-	// RequestProgress asks for a progress notification on all watches of the client.
+	// RequestProgress requests a progress notification on all of the client's watches.
 	RequestProgress()
 }
 
-// within returns how long the request still has.
+// timeLeft returns the time remaining until the request's deadline.
 func (q *request) within() time.Duration {
 	return max(q.deadline.Sub(q.server.kernel.Now()), time.Nanosecond)
 }
 
-// read gets one key, linearizably. nil: there is none.
+// read performs a linearizable read of one key. It returns nil if the key does not exist.
 func (q *request) read(p *sim.Proc, key []byte) (*raft.KeyValue, error) {
 	resp, err := q.client.Range(p, &raft.RangeRequest{Key: key}, q.within())
 	if err != nil {
@@ -50,20 +51,20 @@ func (q *request) read(p *sim.Proc, key []byte) (*raft.KeyValue, error) {
 	return resp.Kvs[0], nil
 }
 
-// write is one change of one key.
+// keyWrite describes a put or delete of one etcd key.
 type write struct {
-	name     string // the key
-	key      []byte // the same
-	value    []byte // nil: delete
-	revision int64  // that the key must stand at
+	name     string // the etcd key as a string
+	key      []byte // the etcd key as bytes
+	value    []byte // nil for a delete
+	revision int64  // the modification revision that the key must have
 	lease    int64
-	unstored int64  // bytes of managedFields
-	reason   string // Created, Updated, Patched, Deleted
+	unstored int64  // estimated size in bytes of the managedFields that are not stored
+	reason   string // trace reason, such as Created, Updated, Patched or Deleted
 	level    sim.Level
 	names    *names
 }
 
-// writeTxn is a transaction on one key, with all its parts in one piece.
+// writeTxn holds all parts of a single-key transaction in one allocation.
 type writeTxn struct {
 	request raft.TxnRequest
 	compare [1]raft.Compare
@@ -87,8 +88,8 @@ func (t *writeTxn) fill(w *write) *raft.TxnRequest {
 	return &t.request
 }
 
-// commit runs a transaction on one key that stands at a revision (0: does not exist): it puts value, or deletes the key
-// when value is nil. When the key has moved on, ok is false and current is what it is now (nil: nothing).
+// commit puts or deletes a key if it is still at w.revision, where 0 means that it must not exist. If the key has
+// changed, ok is false and current is its new state, or nil if it is gone.
 func (q *request) commit(p *sim.Proc, w *write) (revision int64, current *raft.KeyValue, ok bool, err error) {
 	family := q.server.family
 	in := family.spare.Take()
@@ -96,7 +97,7 @@ func (q *request) commit(p *sim.Proc, w *write) (revision int64, current *raft.K
 	family.begin(in)
 	resp, err := q.client.Txn(p, in.txn.fill(w), q.within())
 	if err != nil {
-		return 0, nil, false, q.etcdFailed(err) // it may still happen
+		return 0, nil, false, q.etcdFailed(err) // the write stays pending because etcd may still commit it
 	}
 	defer family.spare.Give(in)
 	if resp.Succeeded {
@@ -111,7 +112,7 @@ func (q *request) commit(p *sim.Proc, w *write) (revision int64, current *raft.K
 	return 0, current, false, nil
 }
 
-// traceEvent is what the trace will be told when the write has happened.
+// traceEvent returns the trace event to emit once the write has committed.
 func (q *request) traceEvent(w *write) sim.Event {
 	e := sim.Event{Level: w.level, Reason: w.reason, Object: w.names.event, Component: q.component(), Cause: q.cause,
 		Machine: cmp.Or(q.Machine, q.server.machineName)}
@@ -138,8 +139,8 @@ func subresourceNote(subresource string) string {
 	return "Its " + subresource + "."
 }
 
-// current returns the object of the request and its revision: from the watch cache if it is there, which may be stale
-// and is noticed by the transaction, else from etcd. nil: there is none.
+// current returns the stored version of the request's object, or nil if there is none. It prefers the watch cache,
+// whose staleness the transaction will detect, and falls back to etcd.
 func (q *request) current(p *sim.Proc) (v *version, cached bool, err error) {
 	if q.cache != nil && q.cache.ready {
 		if v := q.cache.find(q.Namespace, q.Name); v != nil {
@@ -153,7 +154,7 @@ func (q *request) current(p *sim.Proc) (v *version, cached bool, err error) {
 	return &version{kv: kv}, false, nil
 }
 
-// key returns the key of the request's object.
+// key returns the etcd key of the request's object.
 func (q *request) key() []byte { return q.Resource.AppendKey(nil, q.Namespace, q.Name) }
 
 func (q *request) objectOf(v *version) api.Object {
@@ -163,7 +164,7 @@ func (q *request) objectOf(v *version) api.Object {
 	return v.object
 }
 
-// create stores a new object and returns it as stored. Errors: AlreadyExists.
+// create stores a new object and returns it as stored. It returns an AlreadyExists error if the key is taken.
 func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, error) {
 	value, err := api.EncodeInto(q.server.family.room(), obj)
 	if err != nil {
@@ -188,7 +189,7 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 		}
 		return nil, exists
 	}
-	if q.Resource == api.Events { // most of what is created, and who writes them does not look at what became of them
+	if q.Resource == api.Events { // skip decoding: Events are the most common creates, and their writers ignore the result
 		q.server.family.freed(value)
 		obj.SetResourceVersion(formatRevision(revision))
 		return obj, nil
@@ -196,28 +197,28 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 	return q.written(value, revision, api.Stored{}), nil
 }
 
-// written returns the object of a value that has been stored, which is no more needed.
+// decodeWritten returns the object for a value that was just stored. The caller must not use value afterward.
 func (q *request) written(value []byte, revision int64, before api.Stored) api.Object {
 	family := q.server.family
-	if obj := family.codec.Known(value, revision); obj != nil { // by a watch that was faster than the answer
+	if obj := family.codec.Known(value, revision); obj != nil { // a watch event that overtook the response has already decoded it
 		family.freed(value)
 		return obj
 	}
 	return q.server.decodeAfter(q.Resource, value, revision, before)
 }
 
-// change is what a function given to update makes of an object.
+// updateAction is the result of the callback passed to guaranteedUpdate.
 type change struct {
-	object api.Object // the new state; with remove what the client is told, nil: the last state
-	remove bool       // delete the key
-	keep   bool       // change nothing and return the object as it is
+	object api.Object // the new state; with remove, the object to return, or nil for the last state
+	remove bool       // delete the key from etcd
+	keep   bool       // write nothing and return the existing object
 	lease  int64
 }
 
-// update changes the object under a key, trying again when somebody else was faster (GuaranteedUpdate). fn must not
-// change what it is given; if it refuses an object from the cache it is asked again with what etcd has. It returns the
-// object as stored. Of an object that is gone it returns the last state, or what an update made of it that took its
-// last finalizer away.
+// guaranteedUpdate applies fn to the stored object and retries on conflict, like upstream's GuaranteedUpdate. fn must
+// not modify its argument. If fn rejects a cached object that turns out to be stale, it is called again with etcd's
+// version. The result is the stored object or, after a deletion, its last state, including an update that removed its
+// last finalizer.
 func (q *request) update(p *sim.Proc, reason string, fn func(existing api.Object) (change, error)) (api.Object, error) {
 	v, cached, err := q.current(p)
 	for {
@@ -233,7 +234,7 @@ func (q *request) update(p *sim.Proc, reason string, fn func(existing api.Object
 			if !cached {
 				return existing, err
 			}
-			// The cache may be behind: what etcd has decides.
+			// The cache may be stale, so confirm the decision against etcd.
 			v, cached, err = q.reread(p, v, err)
 			if err == errUnchanged {
 				return existing, nil
@@ -256,8 +257,8 @@ func (q *request) update(p *sim.Proc, reason string, fn func(existing api.Object
 
 var errUnchanged = errors.New("unchanged")
 
-// reread looks whether the cache's version, which fn refused with refusal (nil: wanted to keep), is what etcd has. If
-// so the refusal stands (errUnchanged for keep); if not, the newer version is returned.
+// reread checks whether the cached version v is current after fn rejected it with refusal or, if refusal is nil, chose
+// to keep it. If v is stale, it returns the newer version. Otherwise it returns refusal, or errUnchanged.
 func (q *request) reread(p *sim.Proc, v *version, refusal error) (*version, bool, error) {
 	kv, err := q.read(p, q.key())
 	switch {
@@ -273,7 +274,8 @@ func (q *request) reread(p *sim.Proc, v *version, refusal error) (*version, bool
 	return nil, false, errUnchanged
 }
 
-// apply writes what fn has made of v. done is false when the key has moved on, to current.
+// tryWrite attempts to write the result of fn for version v. done is false if the key has changed, in which case
+// current is its new state.
 func (q *request) apply(p *sim.Proc, reason string, v *version,
 	next change) (result api.Object, current *raft.KeyValue, done bool, err error) {
 	existing := q.objectOf(v)
@@ -281,17 +283,17 @@ func (q *request) apply(p *sim.Proc, reason string, v *version,
 	w := write{name: v.kv.Name(), key: v.kv.Key, revision: v.kv.ModRevision, lease: next.lease, reason: reason,
 		names: v.namesIn(q.Resource)}
 	if !next.remove {
-		before.Value = v.kv.Value // v may be out of date when the write is done
+		before.Value = v.kv.Value // read the value now, since v may be outdated after the write
 		value, err := api.EncodeInto(q.server.family.room(), next.object)
 		if err != nil {
 			return nil, nil, true, apierrors.NewInternalError(err)
 		}
 		if bytes.Equal(value, before.Value) && next.lease == v.kv.Lease {
 			q.server.family.freed(value)
-			return existing, nil, true, nil // nothing to write
+			return existing, nil, true, nil // no-op update: skip the write
 		}
 		w.value = value
-		w.unstored = v.kv.Unstored() // of the same fields, if the value has the same length
+		w.unstored = v.kv.Unstored() // a value of the same length is assumed to have the same fields
 		if len(value) != len(before.Value) {
 			w.unstored = q.managedSize(next.object, value)
 		}
@@ -316,7 +318,7 @@ func (q *request) apply(p *sim.Proc, reason string, v *version,
 	return q.written(w.value, revision, before), nil, true, nil
 }
 
-// managedSize returns how much of the object's managedFields is not in what is stored.
+// managedSize estimates the size of the managedFields that ksim omits from the stored value.
 func (q *request) managedSize(obj api.Object, value []byte) int64 {
 	if q.server.release.Minor < managedSince {
 		return 0
@@ -326,8 +328,8 @@ func (q *request) managedSize(obj api.Object, value []byte) int64 {
 
 func (q *request) notFound() error { return apierrors.NewNotFound(q.Resource.GroupResource(), q.Name) }
 
-// etcdFailed is what a client is told when etcd did not do what it was asked (apiserver pkg/storage/etcd3/errors.go,
-// pkg/endpoints/handlers/responsewriters/status.go): at the request's own deadline 504, else 500 with etcd's text.
+// etcdError converts an etcd failure into an API error: 504 if the request's deadline has passed, and otherwise 500
+// with etcd's message (apiserver pkg/storage/etcd3/errors.go, pkg/endpoints/handlers/responsewriters/status.go).
 func (q *request) etcdFailed(err error) error {
 	q.failedBy = q.server.kernel.Cause()
 	if raft.CodeOf(err) == raft.DeadlineExceeded || errors.Is(err, sim.ErrTimeout) {
@@ -336,8 +338,9 @@ func (q *request) etcdFailed(err error) error {
 	return asStatus(err)
 }
 
-// timedOut is the answer at the deadline. Writes are ended by their handler (finisher.go), reads by the time-out
-// filter, whose body is no Status: the text is what client-go makes of the 504.
+// timeoutError returns the error for a request that reached its deadline. Writes are timed out by their handler
+// (finisher.go). Reads are timed out by the timeout filter, whose body is not a Status, so the message is the one that
+// client-go generates for a 504.
 func (q *request) timedOut() error {
 	if q.failedBy == 0 {
 		q.failedBy = q.server.process.Hindered(q.deadline.Add(-q.server.options.requestTimeout))
@@ -348,12 +351,12 @@ func (q *request) timedOut() error {
 	return apierrors.NewGenericServerResponse(504, "get", q.Resource.GroupResource(), q.Name, "", 0, false)
 }
 
-// decode returns the object of a stored value, shared by all.
+// decode returns the shared, decoded object for a stored value.
 func (s *Server) decode(r *api.Resource, kv *raft.KeyValue) api.Object {
 	return s.decodeAfter(r, kv.Value, kv.ModRevision, api.Stored{})
 }
 
-// decodeAfter is decode for a value that follows another of the same object.
+// decodeAfter is like decode, but shares unchanged fields with the object's previous version.
 func (s *Server) decodeAfter(r *api.Resource, value []byte, revision int64, before api.Stored) api.Object {
 	obj, err := s.family.codec.DecodeAfter(r, value, revision, before)
 	if err != nil {

@@ -21,21 +21,22 @@ import (
 )
 
 // Models the token subresource of ServiceAccounts (pkg/registry/core/serviceaccount/storage/token.go,
-// pkg/serviceaccount/claims.go, v1.36): a JSON Web Token with the real claims. Leaves out: its signature, which is
-// drawn, and who comes with it.
+// pkg/serviceaccount/claims.go, v1.36): a JSON Web Token with the real claims. Leaves out: a real signature; the
+// signature is random and is never verified.
 
 const (
-	defaultTokenSeconds = 3600    // pkg/apis/authentication/v1/defaults.go
-	minTokenSeconds     = 10 * 60 // pkg/apis/authentication/validation
+	defaultTokenSeconds = 3600    // from pkg/apis/authentication/v1/defaults.go
+	minTokenSeconds     = 10 * 60 // from pkg/apis/authentication/validation
 	maxTokenSeconds     = 1 << 32
-	signatureSize       = 256 // bytes, of kubeadm's RSA keys
-	// certificates are what makes the key of one cluster another than that of the next.
+	signatureSize       = 256 // in bytes, matching kubeadm's RSA keys
+	// caCertPath is the file whose hash serves as the signing key ID, so that each cluster has a different one.
 	certificates = "/etc/kubernetes/pki/ca.crt"
-	// The first minor releases whose tokens have an ID, and name the node of their pod (pkg/features, beta).
+	// tokenIDSince and tokenNodeSince are the first minor releases whose tokens include an ID and their pod's node
+	// (pkg/features, beta).
 	tokenIDSince, tokenNodeSince = 30, 30
 )
 
-// tokenClaims are what a token says of its bearer.
+// tokenClaims holds the JWT claims of a ServiceAccount token.
 type tokenClaims struct {
 	Audience   []string      `json:"aud"`
 	Expiry     int64         `json:"exp"`
@@ -60,7 +61,7 @@ type tokenRef struct {
 	UID  types.UID `json:"uid,omitempty"`
 }
 
-// createToken answers a TokenRequest for a ServiceAccount.
+// createToken handles a TokenRequest for a ServiceAccount.
 func (q *request) createToken(p *sim.Proc) (*api.Response, error) {
 	asked, ok := q.Object.(*authenticationv1.TokenRequest)
 	if !ok {
@@ -115,7 +116,7 @@ func checkLifetime(seconds int64) error {
 		field.ErrorList{field.Invalid(field.NewPath("spec", "expirationSeconds"), seconds, why)})
 }
 
-// bindToken names the object that a token ends with.
+// bindToken adds the bound object to a token's claims. The token is valid only while that object exists.
 func (q *request) bindToken(p *sim.Proc, claims *privateClaims, ref *authenticationv1.BoundObjectReference) error {
 	if ref == nil {
 		return nil
@@ -164,7 +165,7 @@ func (q *request) bindToken(p *sim.Proc, claims *privateClaims, ref *authenticat
 	return nil
 }
 
-// sign writes claims as a token.
+// signToken encodes claims as a JWT with a random signature.
 func (q *request) sign(claims tokenClaims) string {
 	random := q.server.scope.Rand("tokens of " + q.server.machineName)
 	if q.server.release.Minor >= tokenIDSince {
@@ -180,9 +181,9 @@ func (q *request) sign(claims tokenClaims) string {
 	return q.server.tokenHeader() + "." + text(body) + "." + text(signature)
 }
 
-// tokenHeader names the key that signs the tokens of the cluster.
+// tokenHeader returns the encoded JWT header, which identifies the cluster's signing key.
 func (s *Server) tokenHeader() string {
-	data, _ := s.process.ReadFile(certificates) // without it: the key of no certificate
+	data, _ := s.process.ReadFile(certificates) // a missing file yields the hash of empty data
 	key := sha256.Sum256(data)
 	text := base64.RawURLEncoding.EncodeToString
 	return text([]byte(`{"alg":"RS256","kid":"` + text(key[:]) + `"}`))

@@ -162,8 +162,8 @@ func TestNamespaceTakesNothingNewWhileItEnds(t *testing.T) {
 	assert.EqualError(t, err, `namespaces "kube-system" is forbidden: this namespace may not be deleted`)
 }
 
-// An update that takes a deleted object's last finalizer away deletes it, and returns the object as updated: kubectl
-// says "patched", not "no change".
+// An update that removes a terminating object's last finalizer deletes the object but returns it as updated, so that
+// kubectl prints "patched" rather than "no change".
 func TestUpdateThatTakesTheLastFinalizerReturnsWhatItMade(t *testing.T) {
 	b := newBench(t).ready()
 	held := newConfigMap("held")
@@ -225,7 +225,7 @@ func TestCompactionForgetsWhatIsOlderThanAnInterval(t *testing.T) {
 	assert.InDelta(t, at, b.etcd.compact, 5)
 }
 
-// budget makes a PodDisruptionBudget for app=web with that status.
+// createPDB creates a PodDisruptionBudget for app=web with the given status.
 func (b *bench) budget(name string, allowed, healthy, desired int32) {
 	b.t.Helper()
 	resp, err := b.create(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
@@ -240,7 +240,7 @@ func (b *bench) budget(name string, allowed, healthy, desired int32) {
 	require.NoError(b.t, err)
 }
 
-// runningPod makes a bound pod of app=web that runs.
+// createRunningPod creates a bound, running pod with the label app=web.
 func (b *bench) runningPod(name, ready string) {
 	b.t.Helper()
 	pod := newPod(name)
@@ -319,7 +319,8 @@ func TestEvictionOfAnUnreadyPodIsFreeWhileTheBudgetHolds(t *testing.T) {
 	require.NoError(t, b.evict("web-1"))
 }
 
-// A pod that is not ready may be the next one that is: it is not given away while the budget wants more than there are.
+// An unready pod may be about to become ready, so it cannot be evicted while the PDB has fewer healthy pods than it
+// requires.
 func TestEvictionOfAnUnreadyPodIsRefusedWhileTheBudgetIsBroken(t *testing.T) {
 	b := newBench(t).ready()
 	b.runningPod("web-1", "False")
@@ -327,7 +328,8 @@ func TestEvictionOfAnUnreadyPodIsRefusedWhileTheBudgetIsBroken(t *testing.T) {
 	assert.True(t, apierrors.IsTooManyRequests(b.evict("web-1")))
 }
 
-// The status of a budget that was changed is about what it was before. Until its controller has looked, no pod may go.
+// After a PDB's spec changes, its status is stale. No pod can be evicted until the disruption controller has updated
+// it.
 func TestEvictionWaitsUntilAChangedBudgetWasCounted(t *testing.T) {
 	b := newBench(t).ready()
 	b.runningPod("web-1", "True")
@@ -340,9 +342,9 @@ func TestEvictionWaitsUntilAChangedBudgetWasCounted(t *testing.T) {
 	assert.Equal(t, []any{10, true}, []any{seconds, retry})
 }
 
-// Up to v1.19 an eviction asked the budget also for a pod that served nobody; from v1.20 such a pod goes freely.
+// Up to v1.19, evicting an unready pod also consumed the PDB. Since v1.20, it does not.
 func TestOldReleasesAskTheBudgetForEveryPod(t *testing.T) {
-	for minor, refused := range map[int]bool{12: true, 19: true, 20: false} { // any order: independent servers
+	for minor, refused := range map[int]bool{12: true, 19: true, 20: false} { // any order: each release has its own server
 		b := newBenchOf(t, minor).ready()
 		b.runningPod("web-1", "False")
 		b.budget("web", 0, 3, 3)
@@ -350,9 +352,9 @@ func TestOldReleasesAskTheBudgetForEveryPod(t *testing.T) {
 	}
 }
 
-// A pod counts the generations of its specification from v1.33 on; the mark of its deletion is one.
+// Since v1.33, pods have a generation, which spec changes and being marked for deletion both increment.
 func TestPodsCountTheirGenerations(t *testing.T) {
-	for minor, want := range map[int][3]int64{32: {0, 0, 0}, 36: {1, 2, 3}} { // any order: independent servers
+	for minor, want := range map[int][3]int64{32: {0, 0, 0}, 36: {1, 2, 3}} { // any order: each release has its own server
 		b := newBenchOf(t, minor).ready()
 		b.boundPod("web-1", "worker-1")
 		resp, err := b.get(api.Pods, "web-1")
@@ -368,7 +370,8 @@ func TestPodsCountTheirGenerations(t *testing.T) {
 	}
 }
 
-// A second delete shortens the grace, but a grace that has run out ends now, not in the past, and stays graceful.
+// A second delete can shorten the grace period. If the shorter period has already expired, the deletionTimestamp
+// becomes the current time and the deletion stays graceful.
 func TestShorterGraceNeverEndsInThePast(t *testing.T) {
 	b := newBench(t).ready()
 	b.boundPod("web-1", "worker-1")

@@ -8,29 +8,29 @@ import (
 	"ksim/sim/raft"
 )
 
-// Every API server of a cluster is told the same changes by its own etcd. What they make of them is the same, too, so
-// it is made once: the caches share the states of objects, and what watchers are sent of a change.
+// All API servers of a cluster receive the same changes from etcd and would compute the same results. Their watch
+// caches therefore share object versions and the watch events built from them.
 
-// version is one state of one object, decoded when somebody first looks.
+// objectVersion is one stored state of an object. It is decoded on first use.
 type version struct {
 	kv      *raft.KeyValue
 	object  api.Object
-	names   *names // nil of an Event
-	holders int32  // caches in which it is the newest state
+	names   *names // nil for Events
+	holders int32  // number of watch caches in which this is the object's current version
 }
 
-// names says what one finds an object by. The versions of an object share them. Events, which are most of all objects
-// and which hardly anybody watches, have them made when somebody asks.
+// objectNames holds the identifiers of an object and is shared by its versions. For Events, which are the most numerous
+// objects and rarely watched, it is computed on demand.
 type names struct {
 	namespace, name string
-	event           string // as the trace names it
+	event           string // the object's name in trace events
 	node            string // a pod's spec.nodeName
 }
 
 func namesOf(r *api.Resource, key string) *names {
 	namespace, name := splitKey(r, key)
 	n := &names{event: api.ResourceEventName(r, namespace, name)}
-	at := len(n.event) - len(name) // the one text holds all three
+	at := len(n.event) - len(name) // namespace and name are substrings of the trace name, which saves allocations
 	n.name = n.event[at:]
 	if namespace != "" {
 		n.namespace = n.event[at-1-len(namespace) : at-1]
@@ -38,7 +38,7 @@ func namesOf(r *api.Resource, key string) *names {
 	return n
 }
 
-// stored is the version as those who make the next one look at it.
+// stored returns the version as a base for incrementally decoding the next one. It is empty if v has not been decoded.
 func (v *version) stored() api.Stored {
 	if v == nil || v.object == nil {
 		return api.Stored{}
@@ -46,16 +46,16 @@ func (v *version) stored() api.Stored {
 	return api.Stored{Value: v.kv.Value, Object: v.object}
 }
 
-// cacheEvent is one change in the window. There are very many of them.
+// cacheEvent is one change in a watch cache's history window. It is kept small because there are very many.
 type cacheEvent struct {
-	current  *version // nil: deleted
-	previous *version // nil: created
+	current  *version // nil for a deletion
+	previous *version // nil for a creation
 	revision int64
 	at       sim.Time
 	cause    sim.EventID
 }
 
-// namesIn returns what the changed object, of that resource, is found by.
+// namesIn returns the names of the changed object, which belongs to resource r.
 func (ev *cacheEvent) namesIn(r *api.Resource) *names {
 	if ev.current != nil {
 		return ev.current.namesIn(r)
@@ -70,18 +70,20 @@ func (v *version) namesIn(r *api.Resource) *names {
 	return namesOf(r, v.kv.Name())
 }
 
-// recent is what a cache has made of a revision.
+// revisionEntry holds the versions and watch events that a cache built for one revision.
 type recent struct {
 	current, previous *version
 	revision          int64
 	cause             sim.EventID
-	messages          [3]*api.WatchEvent // added, modified, deleted
+	messages          [3]*api.WatchEvent // the Added, Modified and Deleted watch events, in that order
 }
 
-// recents holds what was made of the newest revisions; the place of a revision is its remainder.
+// revisionCache shares the entries of recent revisions between watch caches. It is indexed by revision modulo its
+// length.
 type recents []recent
 
-// chosen: API servers learn of a change within milliseconds of each other; etcd makes a few thousand in a second.
+// minRevisionCache and maxRevisionCache bound the length of a revisionCache. A heuristic: API servers see a change
+// within milliseconds of each other, and etcd commits a few thousand per second.
 const recentMin, recentMax = 1 << 6, 1 << 9
 
 func (m *recents) at(revision int64) *recent {
@@ -97,7 +99,7 @@ func (m *recents) at(revision int64) *recent {
 	return &(*m)[revision&int64(len(*m)-1)]
 }
 
-// version returns the version that kv is, of an object with those names (nil: not known yet).
+// version returns the shared objectVersion for kv. known holds the object's names, or is nil if they must be computed.
 func (m *recents) version(r *api.Resource, kv *raft.KeyValue, known *names) *version {
 	made := m.at(kv.ModRevision)
 	if v := made.current; v != nil && v.kv == kv {
@@ -111,13 +113,14 @@ func (m *recents) version(r *api.Resource, kv *raft.KeyValue, known *names) *ver
 	default:
 		v.names = known
 	}
-	if kv.ModRevision >= made.revision { // else it is one of a list: old
+	if kv.ModRevision >= made.revision { // an older revision comes from a list and is not worth caching
 		*made = recent{current: v, revision: kv.ModRevision}
 	}
 	return v
 }
 
-// message returns the place for a watch event of a change: filled in if another server has made it.
+// eventSlot returns the location of the shared watch event for a change. It is already filled in if another server has
+// built the event.
 func (m *recents) message(ev *cacheEvent, slot int) **api.WatchEvent {
 	made := m.at(ev.revision)
 	if made.revision > ev.revision {
@@ -133,10 +136,10 @@ func (m *recents) message(ev *cacheEvent, slot int) **api.WatchEvent {
 	return &made.messages[slot]
 }
 
-// entry is the place of a key in a cache.
+// cacheEntry holds the current version of one key in a watch cache.
 type entry struct{ current *version }
 
-// newEntry makes a place for a new key.
+// newEntry allocates an entry for a new key.
 func (c *watchCache) newEntry() *entry {
 	if len(c.entries) == 0 {
 		c.entries = make([]entry, min(max(len(c.objects), 1), 1<<8))
@@ -146,7 +149,7 @@ func (c *watchCache) newEntry() *entry {
 	return e
 }
 
-// hold makes v the newest state of a key.
+// set makes v the current version of the entry.
 func (e *entry) hold(v *version) {
 	e.release()
 	e.current = v
@@ -155,8 +158,8 @@ func (e *entry) hold(v *version) {
 	}
 }
 
-// release forgets what a state decodes to when it is no cache's newest any more: only who resumes a watch further back
-// will look at it again.
+// release drops the entry's reference to its version. Once no cache holds it as current, the decoded object is freed,
+// since only a watch resuming from an older revision would need it again.
 func (e *entry) release() {
 	if v := e.current; v != nil {
 		v.holders--
@@ -166,7 +169,7 @@ func (e *entry) release() {
 	}
 }
 
-// get returns the newest state of a key, nil if there is none.
+// get returns the current version of a key, or nil.
 func (c *watchCache) get(key string) *version {
 	if e := c.objects[key]; e != nil {
 		return e.current
@@ -174,7 +177,7 @@ func (c *watchCache) get(key string) *version {
 	return nil
 }
 
-// find is get by the parts of a key. It puts no key together that would be thrown away.
+// find is like get, but takes a namespace and name and avoids allocating the key.
 func (c *watchCache) find(namespace, name string) *version {
 	var room [128]byte
 	if e := c.objects[string(c.resource.AppendKey(room[:0], namespace, name))]; e != nil {
@@ -183,10 +186,10 @@ func (c *watchCache) find(namespace, name string) *version {
 	return nil
 }
 
-// object decodes a version when it is first needed.
+// object returns the decoded object of a version, decoding it on first use.
 func (c *watchCache) object(v *version) api.Object { return c.objectAfter(v, nil) }
 
-// objectAfter is object for a version that follows another of the same object.
+// objectAfter is like object, but shares unchanged fields with the previous version.
 func (c *watchCache) objectAfter(v, previous *version) api.Object {
 	if v.object == nil {
 		v.object = c.server.decodeAfter(c.resource, v.kv.Value, v.kv.ModRevision, previous.stored())
@@ -194,7 +197,7 @@ func (c *watchCache) objectAfter(v, previous *version) api.Object {
 	return v.object
 }
 
-// index keeps pods by node, so that neither a kubelet's list nor its watch looks at other nodes' pods.
+// indexByNode updates the index of pods by node, so that a kubelet's list and watch never touch other nodes' pods.
 func (c *watchCache) index(e *entry, previous, current *version) {
 	if c.byNode == nil {
 		return
@@ -227,7 +230,7 @@ func (c *watchCache) index(e *entry, previous, current *version) {
 	on[current.kv.Name()] = e
 }
 
-// noteNode has a version of a pod say which node it is bound to. It has names.
+// setNodeName records a pod version's node in its names, which must not be nil.
 func (c *watchCache) noteNode(v, previous *version) {
 	pod, ok := c.objectAfter(v, previous).(*corev1.Pod)
 	if ok && pod.Spec.NodeName != v.names.node {
@@ -237,14 +240,14 @@ func (c *watchCache) noteNode(v, previous *version) {
 	}
 }
 
-// touch notes that the newest change concerns the pods of a node.
+// markNodeChanged records that the cache's latest change affects a pod on the given node.
 func (c *watchCache) touch(node string) {
 	if node != "" {
 		c.touched[node] = c.revision
 	}
 }
 
-// nodeOf returns the node that a pod is bound to, "" for none.
+// nodeOf returns the node that a pod version is bound to, or "".
 func nodeOf(v *version) string {
 	if v == nil || v.names == nil {
 		return ""

@@ -15,50 +15,52 @@ import (
 )
 
 // Models the API server's watch cache (apiserver pkg/storage/cacher: cacher.go, watch_cache.go, delegator.go, v0.36):
-// one cache for each resource, filled by its own list and watch on etcd; a sliding window of events from which watches
-// resume; readiness; waiting for a revision. Leaves out: snapshots for exact lists, the consistency checker, slow
-// watchers.
+// one cache per resource, filled by its own list and watch on etcd, with a sliding window of events from which watches
+// resume, readiness, and waiting for a revision. Leaves out: snapshots for exact lists, the consistency checker and
+// slow watchers.
 
 const (
-	// blockTimeout is how long a request waits for a revision (watch_cache.go).
+	// blockTimeout is how long a request waits for the cache to reach a revision (watch_cache.go).
 	blockTimeout = 3 * time.Second
-	// progressPeriod is how often progress is asked for while somebody waits (cacher/progress/watch_progress.go).
+	// progressPeriod is how often the cache requests a progress notification while requests are waiting
+	// (cacher/progress/watch_progress.go).
 	progressPeriod = 100 * time.Millisecond
-	// eventFresh is how long events should stay in the window (cacher.go DefaultEventFreshDuration).
+	// eventFreshDuration is how long events should stay in the history window (cacher.go DefaultEventFreshDuration).
 	eventFresh = 75 * time.Second
-	// The window's bounds in events (watch_cache.go).
+	// windowMin and windowMax bound the number of events in the history window (watch_cache.go).
 	windowMin, windowMax = 100, 100 * 1024
-	// internalErrorRetry is how long a broken etcd watch is tried again before the cache gives up (cacher.go,
-	// MaxInternalErrorRetryDuration): "no leader" mostly passes.
+	// internalErrorRetry is how long a failing etcd watch is retried before the cache reinitializes (cacher.go
+	// MaxInternalErrorRetryDuration). "no leader" errors usually clear within that time.
 	internalErrorRetry = 30 * time.Second
-	// internalErrorReset is after how long without errors that time starts anew (client-go reflector.go).
+	// internalErrorReset is the error-free period after which the retry window restarts (client-go reflector.go).
 	internalErrorReset = time.Minute
-	// retryPause stands for a loop that in reality takes no pause between two tries of a watch. chosen.
+	// retryPause is the delay between etcd watch retries. It is a heuristic that stands in for upstream's loop, which
+	// retries without a delay.
 	retryPause = 100 * time.Millisecond
-	// restartPause is how long a cache that failed waits before it closes its watchers and lists again (cacher.go).
+	// restartPause is how long a failed cache waits before it closes its watchers and relists (cacher.go).
 	restartPause = time.Second
 )
 
-// watchCache is the copy of one resource that an API server serves from.
+// watchCache is an API server's in-memory copy of one resource, from which it serves reads and watches.
 type watchCache struct {
 	server   *Server
 	resource *api.Resource
 	client   etcdClient
 
 	ready       bool
-	notReadyAt  sim.Time // since when it is not
-	revision    int64    // up to which the cache knows everything
-	listed      int64    // revision of the last list
-	dropped     bool     // events have left the window since then
+	notReadyAt  sim.Time // when the cache last became unready
+	revision    int64    // the cache is complete up to this revision
+	listed      int64    // revision of the last full list
+	dropped     bool     // events have been evicted from the window since the last list
 	objects     map[string]*entry
-	entries     []entry // for new keys: one piece of memory for many
+	entries     []entry // preallocated entries for new keys
 	order       keyOrder
-	byNode      map[string]map[string]*entry // pods by spec.nodeName
-	touched     map[string]int64             // by node: the revision of the newest event in the window of its pods
-	window      []cacheEvent                 // ring
+	byNode      map[string]map[string]*entry // pods indexed by spec.nodeName
+	touched     map[string]int64             // revision of the latest pod event for each node
+	window      []cacheEvent                 // ring buffer of recent events
 	start, size int
 
-	firstError   sim.Time // of the current run of internal errors
+	firstError   sim.Time // start of the current run of etcd watch errors
 	lastError    sim.Time
 	failing      bool
 	waiters      []*freshWaiter
@@ -83,7 +85,7 @@ func newWatchCache(s *Server, r *api.Resource, client etcdClient) *watchCache {
 	return c
 }
 
-// run lists and opens the watch; it is called again after every failure.
+// run closes all watchers and starts a new list and watch on etcd. It is called again after every failure.
 func (c *watchCache) run() {
 	c.watchers.closeAll()
 	c.server.scope.Go("cacher", c.listAndWatch)
@@ -100,9 +102,9 @@ func (c *watchCache) listAndWatch(p *sim.Proc) {
 	c.watch()
 }
 
-// replace takes over a list.
+// replace replaces the cache's contents with the result of a list.
 func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
-	for _, e := range c.objects { // any order: each by itself
+	for _, e := range c.objects { // any order: each entry is released independently
 		e.release()
 	}
 	c.objects = make(map[string]*entry, len(kvs))
@@ -140,7 +142,7 @@ func (c *watchCache) setReady() {
 	c.wakeFresh()
 }
 
-// onReady has fn called when the cache is ready.
+// onReady calls fn once the cache is ready, immediately if it already is.
 func (c *watchCache) onReady(fn func()) {
 	if c.ready {
 		fn()
@@ -172,8 +174,8 @@ func (c *watchCache) onResponse(resp *raft.WatchResponse) {
 	}
 }
 
-// watchFailed tries the watch again for half a minute, as after "no leader"; then, or at once when the history is gone,
-// the cache is not ready any more and begins anew.
+// watchFailed retries a failed etcd watch for 30 seconds, as after "no leader". After that, or immediately if the
+// revision was compacted, the cache becomes unready and reinitializes.
 func (c *watchCache) watchFailed(resp *raft.WatchResponse) {
 	now := c.server.kernel.Now()
 	if resp.CompactRevision == 0 {
@@ -197,7 +199,7 @@ func (c *watchCache) restart() {
 	c.server.scope.After(restartPause, "cacher", c.run)
 }
 
-// process applies one change that etcd told.
+// processEvent applies one etcd watch event to the cache.
 func (c *watchCache) process(e *raft.Event) {
 	family, key := c.server.family, e.Kv.Name()
 	place := c.objects[key]
@@ -228,7 +230,7 @@ func (c *watchCache) process(e *raft.Event) {
 			c.order.insert(key, c)
 		}
 		if ev.previous != nil && ev.previous.object != nil {
-			c.objectAfter(ev.current, ev.previous) // who looked at that one will look at this
+			c.objectAfter(ev.current, ev.previous) // decode eagerly: whoever read the previous version will read this one too
 		}
 	}
 	c.index(place, ev.previous, ev.current)
@@ -240,11 +242,11 @@ func (c *watchCache) process(e *raft.Event) {
 	place.hold(ev.current)
 }
 
-// keyOrder is the keys of a cache in order. Most that come, the names of Events above all, nobody lists before they go:
-// they are put in order when somebody does.
+// keyOrder keeps a cache's keys sorted. New keys are sorted lazily, because most, especially those of Events, are
+// deleted before anyone lists them.
 type keyOrder struct {
 	sorted btree.Set[string]
-	fresh  []string // not sorted yet; some may be gone, or in it twice
+	fresh  []string // keys not yet in sorted; may contain deleted keys and duplicates
 }
 
 func (o *keyOrder) insert(key string, c *watchCache) {
@@ -254,7 +256,7 @@ func (o *keyOrder) insert(key string, c *watchCache) {
 	}
 }
 
-// inOrder returns the keys in order.
+// orderedKeys returns the cache's keys in sorted order.
 func (c *watchCache) inOrder() *btree.Set[string] {
 	for _, key := range c.order.fresh {
 		if c.objects[key] != nil {
@@ -265,10 +267,10 @@ func (c *watchCache) inOrder() *btree.Set[string] {
 	return &c.order.sorted
 }
 
-// append puts an event into the window, which grows while its oldest event is fresh and shrinks when a quarter would do
-// (watch_cache.go resizeCacheLocked).
+// append adds an event to the window. A full window doubles while its oldest event is still fresh, and halves when a
+// quarter would hold all fresh events (watch_cache.go resizeCacheLocked).
 func (c *watchCache) append(ev cacheEvent) {
-	if c.window == nil { // most resources never have an event
+	if c.window == nil { // allocated lazily, since most resources never change
 		c.window = make([]cacheEvent, windowMin)
 	}
 	capacity := len(c.window)
@@ -304,8 +306,8 @@ func (c *watchCache) resize(capacity int) {
 	c.window, c.start = window, 0
 }
 
-// since calls fn, unless it is nil, for the events after a revision, oldest first. Errors: 410 when the window does not
-// reach back that far.
+// forEachEventSince calls fn, if it is not nil, for each event after the revision, oldest first. It returns a 410 error
+// if the window does not reach back that far.
 func (c *watchCache) since(revision int64, fn func(*cacheEvent)) error {
 	oldest := c.listed + 1
 	if c.dropped {
@@ -324,17 +326,18 @@ func (c *watchCache) since(revision int64, fn func(*cacheEvent)) error {
 	return nil
 }
 
-// event returns the i-th event of the window.
+// event returns the i-th oldest event in the window.
 func (c *watchCache) event(i int) *cacheEvent { return &c.window[(c.start+i)%len(c.window)] }
 
-// notReady is the answer of a cache that has no content yet or has lost it (cacher/ready.go, util.go).
+// notReadyError returns the 429 error for a cache that is initializing or reinitializing (cacher/ready.go, util.go).
 func (c *watchCache) notReady() error {
 	down := c.server.kernel.Now().Sub(c.notReadyAt)
 	return apierrors.NewTooManyRequests("storage is (re)initializing", retryAfterUnready(down))
 }
 
-// retryAfterUnready is e^(0.06 x seconds), between 1 and 30, in whole seconds (cacher/util.go
-// calculateRetryAfterForUnreadyCache): the table has the first second of downtime at which each value begins.
+// retryAfterUnready returns the Retry-After seconds for an unready cache: e^(0.06 × downtime in seconds), clamped to
+// between 1 and 30 (cacher/util.go calculateRetryAfterForUnreadyCache). The table holds the downtime at which each
+// value starts.
 func retryAfterUnready(down time.Duration) int {
 	begins := [...]int{0, 12, 19, 24, 27, 30, 33, 35, 37, 39, 40, 42, 43, 44, 46, 47, 48, 49, 50, 50, 51, 52, 53, 53, 54,
 		55, 55, 56, 57, 57}
@@ -345,8 +348,8 @@ func retryAfterUnready(down time.Duration) int {
 	return n
 }
 
-// whenFresh calls done when the cache has reached a revision: at once, or within three seconds, or with the error that
-// the revision is too large. force asks etcd for progress, since nothing else may happen to the resource.
+// whenFresh calls done once the cache has reached a revision, or with a "too large resource version" error after three
+// seconds. If force is set, it requests progress notifications from etcd, in case the resource is otherwise idle.
 func (c *watchCache) whenFresh(revision int64, force bool, done func(error)) {
 	if c.revision >= revision {
 		done(nil)
@@ -399,7 +402,8 @@ func (c *watchCache) wakeFresh() {
 	}
 }
 
-// tooLarge is the answer to a revision that the cache does not reach in time (apiserver pkg/storage/errors.go).
+// tooLargeRevisionError returns the error for a revision that the cache does not reach in time (apiserver
+// pkg/storage/errors.go).
 func tooLarge(wanted, current int64) error {
 	err := apierrors.NewTimeoutError(fmt.Sprintf("Too large resource version: %d, current: %d", wanted, current), 1)
 	err.ErrStatus.Details.Causes = tooLargeCause()

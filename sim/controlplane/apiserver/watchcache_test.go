@@ -34,14 +34,14 @@ func revisions(events []api.WatchEvent) []int64 {
 	return all
 }
 
-// withAndWithoutCache runs a test on an API server that has watch caches and on one that asks etcd.
+// withAndWithoutCache runs a test twice: with watch caches, and with reads going directly to etcd.
 func withAndWithoutCache(t *testing.T, test func(t *testing.T, b *bench)) {
 	for _, cache := range []string{"true", "false"} {
 		t.Run("cache "+cache, func(t *testing.T) { test(t, newBench(t, "--watch-cache="+cache).ready()) })
 	}
 }
 
-// The guarantees of a watch, by their names.
+// This test and the following ones each check one guarantee of a watch.
 
 func TestWatchIsOrderedWithoutGaps(t *testing.T) {
 	withAndWithoutCache(t, func(t *testing.T, b *bench) {
@@ -79,7 +79,7 @@ func TestWatchFromBeforeTheWindowGetsGone(t *testing.T) {
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	first := b.changeConfigMap("cm", "first")
-	for i := range windowMin + 10 { // slowly, so that the window does not grow
+	for i := range windowMin + 10 { // write slowly, so that the history window does not grow
 		b.changeConfigMap("cm", strconv.Itoa(i))
 	}
 	w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: formatRevision(first - 1)})
@@ -163,7 +163,7 @@ func TestWatchEndsWhenTheClientSaidOrAfterHalfAnHour(t *testing.T) {
 
 func TestConsistentListSeesWhatWasWrittenBefore(t *testing.T) {
 	b := newBench(t).ready()
-	// Nothing happens to the resource: only asking etcd for progress tells the cache that it is up to date.
+	// Secrets are not written, so only a progress notification from etcd can bring their cache up to date.
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	resp, err := b.request(&api.Request{Verb: api.List, Resource: api.Secrets})
@@ -183,7 +183,7 @@ func TestListWaitsThreeSecondsForARevision(t *testing.T) {
 		ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan, Within: 3500 * time.Millisecond},
 		func(_ *api.Response, e error) { took, err = b.k.Now().Sub(began), e })
 	b.run(5 * time.Second)
-	require.Error(t, err) // the client repeats it, as the answer says Retry-After: 1
+	require.Error(t, err) // the client retries until its timeout, because the response has Retry-After: 1
 	assert.InDelta(t, 3.5, took.Seconds(), 0.1)
 	assert.Contains(t, tooLarge(wanted, 7).Error(), fmt.Sprintf("Too large resource version: %d, current: 7", wanted))
 }
@@ -215,7 +215,7 @@ func TestLostEtcdWatchLeavesTheCacheReadyForHalfAMinute(t *testing.T) {
 	began := b.k.Now()
 	b.etcd.frozen = true
 	fails := func() { b.etcd.failWatches(0) }
-	for range 400 { // every new watch ends with "no leader", too
+	for range 400 { // every retried watch also fails with "no leader"
 		fails()
 		b.run(100 * time.Millisecond)
 	}
@@ -228,7 +228,7 @@ func TestUnreadyCacheAnswersListsWith429AndSendsReadsToEtcd(t *testing.T) {
 	b := newBench(t).ready()
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
-	b.etcd.failWatches(5) // compacted: the caches list again
+	b.etcd.failWatches(5) // a compacted revision makes the caches relist
 	b.etcd.frozen = true
 	b.run(100 * time.Millisecond)
 	_, err = b.raw(&api.Request{Verb: api.List, Resource: api.ConfigMaps, ResourceVersion: "0"})
@@ -239,7 +239,7 @@ func TestUnreadyCacheAnswersListsWith429AndSendsReadsToEtcd(t *testing.T) {
 	assert.ErrorContains(t, err, "context deadline exceeded", "it hangs at etcd")
 }
 
-// As DefaultWatchCacheSizes has it: nothing is told of Events unless a client watches them.
+// As in upstream's DefaultWatchCacheSizes, the server watches Events in etcd only while a client does.
 func TestEventsAreNotCached(t *testing.T) {
 	b := newBench(t).ready()
 	watched := func(r *api.Resource) (open int) {

@@ -10,19 +10,20 @@ import (
 	"ksim/sim/hardware"
 )
 
-// bookmarkPeriod is how often a watcher is told the revision that it has reached (cacher.go defaultBookmarkFrequency).
+// bookmarkPeriod is how often a watcher receives a bookmark (cacher.go defaultBookmarkFrequency).
 const bookmarkPeriod = time.Minute
 
-// tooLargeCause is what clients look for in the error (apimachinery pkg/apis/meta/v1 CauseTypeResourceVersionTooLarge).
+// tooLargeCause returns the status cause by which clients recognize the error (apimachinery pkg/apis/meta/v1
+// CauseTypeResourceVersionTooLarge).
 func tooLargeCause() []metav1.StatusCause {
 	return []metav1.StatusCause{{Type: metav1.CauseTypeResourceVersionTooLarge, Message: "Too large resource version"}}
 }
 
-// scopeKey groups watchers by what they ask for, so that an event is shown only to those whom it may concern
+// scopeKey indexes watchers by namespace, name and node, so that an event is offered only to watchers that it can match
 // (cacher.go indexedWatchers).
 type scopeKey struct{ namespace, name, node string }
 
-// shape says which of the three are given, as a number below 8.
+// mask returns a three-bit mask of the key's fields that are set.
 func (k scopeKey) shape() int {
 	n := 0
 	for i, part := range [...]string{k.namespace, k.name, k.node} {
@@ -33,29 +34,29 @@ func (k scopeKey) shape() int {
 	return n
 }
 
-// watcher is one client's watch.
+// watcher is the server side of one client's watch.
 type watcher struct {
 	cache    *watchCache
 	call     *hardware.Call
 	scope    scopeKey
 	filter   filter
-	after    int64 // events up to this revision are none of its business
-	sent     int64 // revision of the last event or bookmark
+	after    int64 // events up to and including this revision are skipped
+	sent     int64 // revision of the last event or bookmark sent
 	bookmark bool
 	closed   bool
 	timer    sim.Timer
-	tables   *request // that asks for tables; nil: it does not
+	tables   *request // the watch request if it asked for tables; otherwise nil
 
 	group *watcherList
-	links [2]link // among those of the cache, of the group
+	links [2]link // list links, indexed by inCache and inGroup
 }
 
-// watcherList is watchers in the order of their start.
+// watcherList is a doubly linked list of watchers, oldest first.
 type watcherList struct{ first, last *watcher }
 
 type link struct{ next, prev *watcher }
 
-// The lists that a watcher is in.
+// Indexes into watcher.links: the list of all of a cache's watchers, and the list of the watcher's scope group.
 const (
 	inCache = iota
 	inGroup
@@ -85,15 +86,15 @@ func (l *watcherList) remove(w *watcher, in int) {
 	}
 }
 
-// watcherSet is all watchers of a cache.
+// watcherSet holds all watchers of a watch cache.
 type watcherSet struct {
 	cache     *watchCache
 	all       watcherList
 	groups    map[scopeKey]*watcherList
-	shapes    [8]int // how many groups there are of each shape
+	shapes    [8]int // number of groups with each scopeKey mask
 	bookmarks []bookmarkDue
 	timer     sim.Timer
-	marked    *api.WatchEvent // the bookmark of the newest revision for which there was one
+	marked    *api.WatchEvent // the most recently built bookmark event, reused for the same revision
 	markedAt  int64
 }
 
@@ -107,7 +108,7 @@ func (s *watcherSet) init(c *watchCache) {
 	s.groups = map[scopeKey]*watcherList{}
 }
 
-// add registers a watcher that ends after lifetime.
+// add registers a watcher and schedules its timeout after lifetime.
 func (s *watcherSet) add(w *watcher, lifetime time.Duration) {
 	w.cache, w.group = s.cache, s.groups[w.scope]
 	if w.group == nil {
@@ -138,13 +139,13 @@ func (s *watcherSet) remove(w *watcher) {
 	}
 }
 
-// end closes a watch regularly.
+// end closes a watch without an error.
 func (s *watcherSet) end(w *watcher) {
 	s.remove(w)
 	w.call.Reply(&api.Response{Status: 200})
 }
 
-// closeAll ends all watches, as when the cache begins anew.
+// closeAll closes all watches, for example when the cache reinitializes.
 func (s *watcherSet) closeAll() {
 	for w := s.all.first; w != nil; {
 		next := w.links[inCache].next
@@ -153,8 +154,7 @@ func (s *watcherSet) closeAll() {
 	}
 }
 
-// dispatch shows an event to the watchers that it may concern, in the order of their groups and, within, of their
-// start.
+// dispatch delivers an event to the watchers whose scope it matches, group by group and oldest watcher first.
 func (s *watcherSet) dispatch(ev *cacheEvent) {
 	if s.all.first == nil {
 		return
@@ -173,7 +173,7 @@ func (s *watcherSet) dispatch(ev *cacheEvent) {
 	}
 }
 
-// deliverByNode shows a pod's event to those who watch its node, old or new.
+// deliverByNode delivers a pod event to the watchers of the pod's old and new node.
 func (s *watcherSet) deliverByNode(namespace string, ev *cacheEvent) {
 	is, was := nodeOf(ev.current), nodeOf(ev.previous)
 	for _, node := range [...]string{is, was} {
@@ -201,8 +201,8 @@ func (s *watcherSet) deliver(key scopeKey, ev *cacheEvent) {
 	}
 }
 
-// show sends an event to the watcher if it has a place in what the watcher sees: an object that comes to match is
-// added, one that no longer does is deleted.
+// deliver sends an event to the watcher if it matches. An object that starts to match is reported as Added, and one
+// that stops matching as Deleted.
 func (w *watcher) show(ev *cacheEvent) {
 	if ev.revision <= w.after {
 		return
@@ -223,12 +223,13 @@ func (w *watcher) show(ev *cacheEvent) {
 	w.sent = ev.revision
 }
 
-// sees reports whether a version is one that the watcher wants. Of its scope only the node can change.
+// matches reports whether an object version passes the watcher's filter. The node is checked too, as the only part of
+// the scope that can change.
 func (w *watcher) sees(c *watchCache, v *version) bool {
 	return (w.scope.node == "" || nodeOf(v) == w.scope.node) && w.filter.matches(c, v)
 }
 
-// message makes the watch event of a change, once for all watchers of all servers that are shown it in a row.
+// watchEvent returns the watch event for a change. It is built once and shared by the watchers of all API servers.
 func (s *watcherSet) message(ev *cacheEvent, t api.EventType) *api.WatchEvent {
 	slot := 0
 	switch t {
@@ -243,7 +244,8 @@ func (s *watcherSet) message(ev *cacheEvent, t api.EventType) *api.WatchEvent {
 	}
 	m := &api.WatchEvent{Type: t, Cause: ev.cause}
 	if t == api.Deleted {
-		// The last state, with the revision of the deletion (or of the change that took it out of sight).
+		// A Deleted event carries the last state, with the revision of the deletion or of the change that made it stop
+		// matching.
 		m.Object = api.Copy(s.cache.object(ev.previous))
 		m.Object.SetResourceVersion(formatRevision(ev.revision))
 	} else {
@@ -254,7 +256,7 @@ func (s *watcherSet) message(ev *cacheEvent, t api.EventType) *api.WatchEvent {
 }
 
 func (s *watcherSet) bookmarkLater(w *watcher) {
-	// Whole seconds, so that one timer serves many (cacher.go watcherBookmarkTimeBuckets).
+	// Round to whole seconds so that one timer serves many watchers (cacher.go watcherBookmarkTimeBuckets).
 	at := (s.cache.server.kernel.Now().Add(bookmarkPeriod) / sim.Time(time.Second)) * sim.Time(time.Second)
 	s.bookmarks = append(s.bookmarks, bookmarkDue{at, w})
 	if !s.timer.Pending() {
@@ -262,7 +264,7 @@ func (s *watcherSet) bookmarkLater(w *watcher) {
 	}
 }
 
-// sendBookmarks tells those who are due how far they are, if that is further than they know.
+// sendBookmarks sends a bookmark to each due watcher that has not yet seen the cache's current revision.
 func (s *watcherSet) sendBookmarks() {
 	now := s.cache.server.kernel.Now()
 	n := 0
@@ -297,10 +299,10 @@ func (s *watcherSet) bookmark(revision int64) *api.WatchEvent {
 	return s.marked
 }
 
-// send sends an event, with its table if the client has asked for one.
+// send sends a watch event, adding a table if the client requested one.
 func (w *watcher) send(e *api.WatchEvent) {
 	if q := w.tables; q != nil {
-		own := *e // other watchers share it
+		own := *e // copy the event, which other watchers share
 		objects := []api.Object{e.Object}
 		if e.Type == api.Bookmark {
 			objects = nil

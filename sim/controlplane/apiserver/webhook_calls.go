@@ -19,17 +19,17 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models how an API server reaches a webhook (apiserver pkg/util/webhook/client.go, pkg/util/proxy/proxy.go, v0.36): at
-// its URL, at its Service's cluster IP or, with --enable-aggregator-routing, at one of the Service's endpoints. It
-// speaks HTTP/1.1, so each call has a connection to itself, which is used again unless the call fails. Leaves out:
-// names other than those of machines, egress selectors.
+// Models how an API server connects to a webhook (apiserver pkg/util/webhook/client.go, pkg/util/proxy/proxy.go,
+// v0.36): by URL, through its Service's cluster IP or, with --enable-aggregator-routing, directly to one of the
+// Service's endpoints. It uses HTTP/1.1, so each concurrent call has its own connection, which is reused unless the
+// call fails. Leaves out: host names other than those of machines, and egress selectors.
 
-// webhookIdleTime is how long a connection is kept for the next call (net/http DefaultTransport IdleConnTimeout).
+// webhookIdleTime is how long an idle webhook connection is kept for reuse (net/http DefaultTransport IdleConnTimeout).
 const webhookIdleTime = 90 * time.Second
 
-// webhookClients is what an API server keeps between calls.
+// webhookClients is an API server's pool of idle webhook connections.
 type webhookClients struct {
-	idle map[string][]idleConnection // by URL
+	idle map[string][]idleConnection // idle connections by webhook URL
 }
 
 type idleConnection struct {
@@ -38,12 +38,12 @@ type idleConnection struct {
 	since     sim.Time
 }
 
-// admissionReview is what a webhook is sent. Any answer to it counts as "allowed".
+// admissionReview is the request sent to a webhook. Any response counts as "allowed".
 type admissionReview struct{}
 
 var errDeadline = errors.New("context deadline exceeded")
 
-// callWebhook calls a webhook, and returns what its failure policy makes of a failure.
+// callWebhook calls a webhook and applies its failure policy to any error.
 func (q *request) callWebhook(p *sim.Proc, w *webhook) error {
 	if err := w.refusesDryRun(); q.DryRun && err != nil {
 		return err
@@ -74,7 +74,7 @@ func (w *webhook) ignored() bool {
 	return ptr.Deref(w.FailurePolicy, admissionv1.Fail) == admissionv1.Ignore
 }
 
-// url is the webhook's URL as errors show it.
+// url returns the webhook's URL as it appears in error messages.
 func (w *webhook) url() string {
 	to := w.ClientConfig.Service
 	if to == nil {
@@ -84,7 +84,7 @@ func (w *webhook) url() string {
 		strings.TrimPrefix(ptr.Deref(to.Path, ""), "/"))
 }
 
-// callFailure words a failed call as the server's release does.
+// webhookCallError formats the error of a failed webhook call as the server's release does.
 func (s *Server) callFailure(w *webhook, within time.Duration, err error) error {
 	if errors.Is(err, sim.ErrTimeout) || errors.Is(err, hardware.ErrDialTimeout) {
 		err = errDeadline
@@ -93,7 +93,7 @@ func (s *Server) callFailure(w *webhook, within time.Duration, err error) error 
 	switch minor := s.release.Minor; {
 	case minor < 14:
 		return fmt.Errorf("failed calling admission webhook %q: Post %s: %w", w.Name, to, err)
-	case minor < 19: // Go quotes the URL from 1.14 on
+	case minor < 19: // Go quotes the URL in HTTP errors since Go 1.14
 		return fmt.Errorf("failed calling webhook %q: Post %s: %w", w.Name, to, err)
 	case minor < 23:
 		return fmt.Errorf("failed calling webhook %q: Post %q: %w", w.Name, to, err)
@@ -101,7 +101,7 @@ func (s *Server) callFailure(w *webhook, within time.Duration, err error) error 
 	return fmt.Errorf("failed calling webhook %q: failed to call webhook: Post %q: %w", w.Name, to, err)
 }
 
-// post sends a review and waits for the answer.
+// postReview sends an admission review to a webhook and waits for the response.
 func (s *Server) post(p *sim.Proc, w *webhook, within time.Duration) (err error) {
 	c, at := &s.webhooks, w.url()
 	if c.idle == nil {
@@ -133,7 +133,7 @@ func (s *Server) post(p *sim.Proc, w *webhook, within time.Duration) (err error)
 	return nil
 }
 
-// resolve returns the address and port to connect to (kube-aggregator pkg/apiserver/resolvers.go).
+// resolveWebhook returns the host and port at which to reach a webhook (kube-aggregator pkg/apiserver/resolvers.go).
 func (s *Server) resolve(config *admissionv1.WebhookClientConfig) (string, error) {
 	to := config.Service
 	if to == nil {
@@ -162,7 +162,7 @@ func (s *Server) resolve(config *admissionv1.WebhookClientConfig) (string, error
 	return fmt.Sprintf("%s:%d", service.Spec.ClusterIP, number), nil
 }
 
-// endpointOf draws one of the ready endpoints of a Service's port.
+// pickEndpoint returns a random ready endpoint of a Service's named port.
 func (s *Server) endpointOf(service *corev1.Service, port string) (string, error) {
 	var ready []string
 	if endpoints, found := s.find(api.Endpoints, service.Namespace, service.Name).(*corev1.Endpoints); found {
@@ -180,7 +180,7 @@ func (s *Server) endpointOf(service *corev1.Service, port string) (string, error
 	return ready[s.kernel.Rand("webhooks/"+s.machineName).IntN(len(ready))], nil
 }
 
-// find returns an object from a watch cache, nil if the cache does not have it.
+// getCached returns an object from a watch cache, or nil if it is not cached.
 func (s *Server) find(r *api.Resource, namespace, name string) api.Object {
 	if c := s.registryOf(r).cache; c != nil {
 		if v := c.find(namespace, name); v != nil {
@@ -190,8 +190,8 @@ func (s *Server) find(r *api.Resource, namespace, name string) api.Object {
 	return nil
 }
 
-// tellOfWebhook puts into the trace that calls of a webhook begin to fail, or succeed again. It returns the event of
-// the failure, 0 if there is none. All API servers share what was told, so that the story has it once.
+// reportWebhookState emits a trace event when calls to a webhook start to fail or recover. It returns the event of the
+// ongoing failure, or 0. The state is shared by all API servers, so each transition is reported once.
 func (s *Server) tellOfWebhook(w *webhook, err error) sim.EventID {
 	told := s.family.failingWebhooks
 	event := sim.Event{Level: sim.Story, Object: api.EventName(w.configuration), Details: sim.Details{Name: w.Name}}

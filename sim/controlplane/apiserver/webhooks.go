@@ -18,12 +18,13 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// Models the admission plugins MutatingAdmissionWebhook and ValidatingAdmissionWebhook (apiserver
-// pkg/admission/plugin/webhook, v0.36): rules, selectors, time-outs and failure policies. Mutating webhooks are called
-// one after the other, validating ones side by side. Leaves out: the webhook's own decision (one that answers allows
-// the request and changes nothing), certificates, webhooks with matchConditions, API servers without a watch cache.
+// Models the MutatingAdmissionWebhook and ValidatingAdmissionWebhook plugins (apiserver pkg/admission/plugin/webhook,
+// v0.36): rules, selectors, timeouts and failure policies. Mutating webhooks are called sequentially and validating
+// ones in parallel. Leaves out: the webhook's own decision (any response allows the request unchanged), certificates,
+// webhooks with matchConditions, and API servers without a watch cache.
 
-// webhook is an entry of a configuration. Mutating and validating ones have the same fields that matter here.
+// webhook is one webhook of a configuration. The fields that ksim uses are the same for mutating and validating
+// webhooks.
 type webhook struct {
 	admissionv1.ValidatingWebhook
 	configuration api.Object
@@ -47,13 +48,13 @@ func webhooksOf(obj api.Object) (all []webhook) {
 	return all
 }
 
-// admission is a request as webhooks see it.
+// admissionAttributes describes a request to admission webhooks.
 type admission struct {
 	operation   admissionv1.OperationType
-	object, old api.Object // nil: the operation has none
+	object, old api.Object // nil if the operation has no such object
 }
 
-// mutate calls the mutating webhooks that a request concerns.
+// callMutatingWebhooks calls the mutating webhooks that match a request, in order.
 func (q *request) mutate(p *sim.Proc, a admission) error {
 	hooks, err := q.concerned(p, api.MutatingWebhookConfigurations, "MutatingAdmissionWebhook", a)
 	for i := 0; err == nil && i < len(hooks); i++ {
@@ -62,7 +63,8 @@ func (q *request) mutate(p *sim.Proc, a admission) error {
 	return err
 }
 
-// validate calls the validating webhooks that a request concerns, waits for all, and returns the first failure.
+// callValidatingWebhooks calls the matching validating webhooks in parallel, waits for all of them and returns the
+// first error.
 func (q *request) validate(p *sim.Proc, a admission) error {
 	hooks, err := q.concerned(p, api.ValidatingWebhookConfigurations, "ValidatingAdmissionWebhook", a)
 	if len(hooks) == 0 {
@@ -79,13 +81,13 @@ func (q *request) validate(p *sim.Proc, a admission) error {
 			}
 		})
 	}
-	_, _ = done.Await(p, sim.Forever) // each call has its own deadline
+	_, _ = done.Await(p, sim.Forever) // no timeout is needed here, since each call has its own
 	p.Because(q.cause)
 	return first
 }
 
-// askWebhooks calls both kinds of webhooks for the requests that createOnce and prepareUpdate do not see: deletions,
-// and subresources that have a body of their own or none.
+// callWebhooks runs mutating and validating webhooks for the requests that bypass createOnce and prepareUpdate:
+// deletes, and subresources that have their own body type or no body.
 func (q *request) askWebhooks(p *sim.Proc) error {
 	a := admission{object: q.Object}
 	switch {
@@ -116,7 +118,7 @@ func (q *request) askWebhooks(p *sim.Proc) error {
 	return q.validate(p, a)
 }
 
-// cached returns all objects that the watch cache of a resource has, in the order of their keys.
+// cachedObjects returns all objects in a resource's watch cache, in key order.
 func (s *Server) cached(r *api.Resource) (all []api.Object) {
 	if c := s.registryOf(r).cache; c != nil && len(c.objects) > 0 {
 		c.inOrder().Scan(func(key string) bool {
@@ -127,8 +129,8 @@ func (s *Server) cached(r *api.Resource) (all []api.Object) {
 	return all
 }
 
-// concerned returns the webhooks of one kind of configuration that want to see a request. No webhook sees the
-// configurations themselves, so that a broken one can always be removed (predicates/rules
+// matchingWebhooks returns the webhooks of one configuration kind that match a request. Webhook configurations
+// themselves are exempt, so that a broken webhook can always be removed (predicates/rules
 // IsExemptAdmissionConfigurationResource).
 func (q *request) concerned(p *sim.Proc, kind *api.Resource, plugin string, a admission) ([]webhook, error) {
 	var found []webhook
@@ -157,8 +159,8 @@ func listed[T ~string](list []T, value T) bool {
 	return slices.Contains(list, value) || slices.Contains(list, "*")
 }
 
-// isIn reports whether a rule names the request's resource, in any version that is served: the server does not know in
-// which one the client wrote.
+// matchesRule reports whether a webhook rule matches the request's resource in any served version, since the server
+// does not track which version the client used.
 func (q *request) isIn(rule *admissionv1.Rule) bool {
 	r := q.Resource
 	switch ptr.Deref(rule.Scope, admissionv1.AllScopes) {
@@ -186,20 +188,20 @@ func (q *request) isIn(rule *admissionv1.Rule) bool {
 	})
 }
 
-// selects reports whether a webhook's selector matches labels. A missing selector matches everything.
+// selectorMatches reports whether a webhook's selector matches a label set. A nil selector matches everything.
 func selects(selector *metav1.LabelSelector, set map[string]string) bool {
 	s, err := metav1.LabelSelectorAsSelector(selector)
 	return selector == nil || err == nil && s.Matches(labels.Set(set))
 }
 
-// selectedBy reports whether an objectSelector matches the new object or the old one.
+// matchesObjectSelector reports whether an objectSelector matches the new or the old object.
 func (a admission) selectedBy(selector *metav1.LabelSelector) bool {
 	return selector.Size() == 0 || a.object != nil && selects(selector, a.object.GetLabels()) ||
 		a.old != nil && selects(selector, a.old.GetLabels())
 }
 
-// inSelectedNamespace reports whether a namespaceSelector matches the request (predicates/namespace/matcher.go).
-// Objects without a namespace always match, except for namespaces themselves.
+// matchesNamespaceSelector reports whether a namespaceSelector matches the request (predicates/namespace/matcher.go).
+// Cluster-scoped objects other than Namespaces always match.
 func (q *request) inSelectedNamespace(p *sim.Proc, selector *metav1.LabelSelector, a admission) (bool, error) {
 	if ns := cmp.Or(a.object, a.old); q.Resource == api.Namespaces && ns != nil {
 		return selects(selector, ns.GetLabels()), nil
@@ -211,7 +213,7 @@ func (q *request) inSelectedNamespace(p *sim.Proc, selector *metav1.LabelSelecto
 	return err == nil && selects(selector, ns.Labels), err
 }
 
-// refusesDryRun returns the error for a dry run that would reach a webhook with side effects.
+// dryRunError returns the error for a dry-run request to a webhook that may have side effects, or nil if it has none.
 func (w *webhook) refusesDryRun() error {
 	switch ptr.Deref(w.SideEffects, admissionv1.SideEffectClassUnknown) {
 	case admissionv1.SideEffectClassNone, admissionv1.SideEffectClassNoneOnDryRun:

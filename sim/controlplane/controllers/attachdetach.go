@@ -17,27 +17,27 @@ import (
 )
 
 // Models kube-controller-manager's attach-detach controller (pkg/controller/volume/attachdetach, v1.36): a
-// ReadWriteOnce volume is at one node at a time; it leaves a node when no pod there uses it any more: a healthy node at
-// once, an unhealthy one after six minutes or with the taint out-of-service. Leaves out: a limit of volumes for each
-// node, volumes without a claim, a healthy node that still unmounts.
+// ReadWriteOnce volume is attached to one node at a time, and is detached when no pod on that node uses it: immediately
+// from a healthy node, and from an unhealthy one after six minutes or once it has the out-of-service taint. Leaves out:
+// per-node volume limits, volumes without a claim, the time a healthy node takes to unmount.
 
-// maxWaitForUnmount is how long a volume waits for an unhealthy node (attach_detach_controller.go DefaultTimerConfig
-// ReconcilerMaxWaitForUnmountDuration).
+// maxWaitForUnmount is how long the controller waits before force-detaching a volume from an unhealthy node
+// (attach_detach_controller.go DefaultTimerConfig ReconcilerMaxWaitForUnmountDuration).
 const maxWaitForUnmount = 6 * time.Minute
 
-// attachDetach is the controller.
+// attachDetachController attaches volumes to the nodes whose pods need them and detaches them afterward.
 type attachDetach struct {
 	*manager
 	claims      *controlplane.Informer[*corev1.PersistentVolumeClaim]
 	volumes     *controlplane.Informer[*corev1.PersistentVolume]
 	attachments *controlplane.Informer[*storagev1.VolumeAttachment]
 	byVolume    *controlplane.Index[*storagev1.VolumeAttachment]
-	queue       *controlplane.WorkQueue[string] // volumes
+	queue       *controlplane.WorkQueue[string] // names of PersistentVolumes to sync
 	events      *controlplane.Recorder
-	consumers   *controlplane.Index[*corev1.Pod] // pods with claims, by namespace
-	detaching   map[string]sim.Time              // by attachment: since when nobody needs it
-	waits       map[string]sim.EventID           // by attachment: that its node must be waited for
-	refused     map[string]sim.EventID           // pods that were told of a volume that is elsewhere, and that wait
+	consumers   *controlplane.Index[*corev1.Pod] // pods that use claims, by namespace
+	detaching   map[string]sim.Time              // time at which each attachment became unneeded, by attachment name
+	waits       map[string]sim.EventID           // the DetachWaits trace event of each attachment whose detach is delayed
+	refused     map[string]sim.EventID           // by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
 }
 
 func newAttachDetach(m *manager) *attachDetach {
@@ -66,7 +66,7 @@ func newAttachDetach(m *manager) *attachDetach {
 			c.podChanged(pod)
 		}})
 	c.claims.Handle(controlplane.Handler[*corev1.PersistentVolumeClaim]{
-		OnAdd:    c.claimChanged, // its pods may be known already
+		OnAdd:    c.claimChanged, // the claim's pods may already be in the cache
 		OnUpdate: func(_, claim *corev1.PersistentVolumeClaim) { c.claimChanged(claim) }})
 	c.attachments.Handle(controlplane.Handler[*storagev1.VolumeAttachment]{
 		OnAdd: func(a *storagev1.VolumeAttachment) { c.attachmentChanged(a) },
@@ -98,7 +98,7 @@ func (c *attachDetach) run() {
 	}, c.pods, c.nodes, c.claims, c.volumes, c.attachments)
 }
 
-// podChanged queues the volumes of a pod that has a node.
+// podChanged queues the volumes of a scheduled pod.
 func (c *attachDetach) podChanged(pod *corev1.Pod) {
 	if pod.Spec.NodeName == "" {
 		return
@@ -124,7 +124,7 @@ func (c *attachDetach) attachmentChanged(a *storagev1.VolumeAttachment) {
 	}
 }
 
-// usesClaim reports whether a pod needs a claim's volume at its node: until it has ended there
+// usesClaim reports whether pod needs the claim's volume on its node, which it does until it has terminated
 // (pkg/volume/util IsPodTerminated).
 func usesClaim(pod *corev1.Pod, claim string) bool {
 	running := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
@@ -134,7 +134,7 @@ func usesClaim(pod *corev1.Pod, claim string) bool {
 		api.UsesClaim(pod, claim)
 }
 
-// usersOf returns the pods that need a volume, by name.
+// usersOf returns the pods that need volume v attached, sorted by name.
 func (c *attachDetach) usersOf(v *corev1.PersistentVolume) []*corev1.Pod {
 	if v == nil || v.Spec.ClaimRef == nil || !api.Attachable(v) {
 		return nil
@@ -149,8 +149,8 @@ func (c *attachDetach) usersOf(v *corev1.PersistentVolume) []*corev1.Pod {
 func (c *attachDetach) sync(p *sim.Proc, name string) error {
 	v, _ := c.volumes.Named("", name)
 	users, cause := c.usersOf(v), c.kernel.Cause()
-	var elsewhere []string // nodes
-	leaves := false        // one of them
+	var elsewhere []string // nodes that the volume is attached to
+	leaves := false        // whether the volume is being detached from one of those nodes
 	for _, a := range c.byVolume.Get(name) {
 		if a.DeletionTimestamp != nil {
 			leaves, elsewhere = true, append(elsewhere, a.Spec.NodeName)
@@ -165,7 +165,7 @@ func (c *attachDetach) sync(p *sim.Proc, name string) error {
 			elsewhere = append(elsewhere, a.Spec.NodeName)
 			continue
 		}
-		if c.waits[a.Name] != 0 { // what follows has waited for this
+		if c.waits[a.Name] != 0 { // attribute the following writes to the delayed detach
 			cause = c.kernel.Cause()
 		}
 		p.Because(cause)
@@ -180,7 +180,7 @@ func (c *attachDetach) sync(p *sim.Proc, name string) error {
 			continue
 		}
 		if len(elsewhere) > 0 && !sharedVolume(v) && !c.kernel.Broken("exclusive attachment") {
-			if !leaves { // reconciler.go attachVolumes: not while an operation is pending
+			if !leaves { // no error is reported while an operation is pending (reconciler.go attachVolumes)
 				c.refuse(p, pod, v, users)
 			}
 			continue
@@ -194,7 +194,8 @@ func (c *attachDetach) sync(p *sim.Proc, name string) error {
 	return nil
 }
 
-// sharedVolume reports whether a volume can be at several nodes (pkg/volume/util IsMultiAttachAllowed).
+// isMultiAttachAllowed reports whether v can be attached to several nodes at once (pkg/volume/util
+// IsMultiAttachAllowed).
 func sharedVolume(v *corev1.PersistentVolume) bool {
 	return len(v.Spec.AccessModes) == 0 || slices.ContainsFunc(v.Spec.AccessModes,
 		func(m corev1.PersistentVolumeAccessMode) bool {
@@ -202,8 +203,8 @@ func sharedVolume(v *corev1.PersistentVolume) bool {
 		})
 }
 
-// mayDetach reports whether a volume that nobody needs at a node can be taken from there, and sees to it that it is
-// looked at again when it can.
+// mayDetach reports whether an unneeded attachment can be detached now. If not, it requeues the volume for when the
+// wait expires.
 func (c *attachDetach) mayDetach(volume string, a *storagev1.VolumeAttachment) bool {
 	since, known := c.detaching[a.Name]
 	if !known {
@@ -234,7 +235,7 @@ func (c *attachDetach) mayDetach(volume string, a *storagev1.VolumeAttachment) b
 	return true
 }
 
-// attach asks for a volume at a pod's node (pkg/volume/csi/csi_attacher.go Attach).
+// attach creates a VolumeAttachment for v on the pod's node (pkg/volume/csi/csi_attacher.go Attach).
 func (c *attachDetach) attach(p *sim.Proc, pod *corev1.Pod, v *corev1.PersistentVolume) error {
 	driver := "kubernetes.io/no-driver"
 	if v.Spec.CSI != nil {
@@ -249,7 +250,7 @@ func (c *attachDetach) attach(p *sim.Proc, pod *corev1.Pod, v *corev1.Persistent
 	return err
 }
 
-// attached tells the pods that have waited for a volume at their node.
+// recordAttached records a SuccessfulAttachVolume Event for each pod that uses the volume on the attachment's node.
 func (c *attachDetach) attached(a *storagev1.VolumeAttachment) {
 	if a.Spec.Source.PersistentVolumeName == nil {
 		return
@@ -268,9 +269,9 @@ func (c *attachDetach) attached(a *storagev1.VolumeAttachment) {
 	}
 }
 
-// refuse tells a pod, once, that its volume is at another node.
+// reportMultiAttachError records, once per pod, that the pod's volume is attached to another node.
 func (c *attachDetach) refuse(p *sim.Proc, pod *corev1.Pod, v *corev1.PersistentVolume, users []*corev1.Pod) {
-	wait := sim.EventID(0) // of the volume for its old node
+	wait := sim.EventID(0) // trace event of the delayed detach from the old node
 	for _, a := range c.byVolume.Get(v.Name) {
 		wait = max(wait, c.waits[a.Name])
 	}

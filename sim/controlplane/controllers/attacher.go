@@ -12,16 +12,16 @@ import (
 )
 
 // Models the external-attacher of CSI drivers (kubernetes-csi/external-attacher pkg/controller/csi_handler.go and
-// util.go, v4.9) with a storage system that acts at once: it works on every VolumeAttachment that is not attached, or
-// that is to be deleted, and tries again until that is done. On a real cluster it runs in a pod of the driver; here the
-// active controller manager runs it, and goes on with what another one has left. Leaves out: drivers that are missing
-// or fail, the finalizer of PersistentVolumes.
+// util.go, v4.9): it processes every VolumeAttachment that is unattached or being deleted, and retries until it
+// succeeds. The storage system responds instantly. In a real cluster the attacher runs in a pod of the driver; here it
+// runs in the active controller manager, which takes over any work that its predecessor left unfinished. Leaves out:
+// missing or failing drivers, the finalizer on PersistentVolumes.
 
-// csiAttacher is the controller.
+// csiAttacher marks VolumeAttachments as attached and removes their finalizer when they are deleted.
 type csiAttacher struct {
 	*manager
 	attachments *controlplane.Informer[*storagev1.VolumeAttachment]
-	queue       *controlplane.WorkQueue[string] // VolumeAttachments
+	queue       *controlplane.WorkQueue[string] // names of VolumeAttachments to sync
 }
 
 func newCSIAttacher(m *manager) *csiAttacher {
@@ -39,7 +39,8 @@ func (c *csiAttacher) run() {
 	}, c.attachments)
 }
 
-// attacherFinalizer keeps a VolumeAttachment until its volume is detached (util.go GetFinalizerName).
+// attacherFinalizer returns the finalizer that keeps a VolumeAttachment until its volume is detached (util.go
+// GetFinalizerName).
 func attacherFinalizer(driver string) string {
 	return "external-attacher/" + strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' {

@@ -20,7 +20,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// bench is a controller manager on a fake API server, with kubelets that only renew their leases.
+// fixture is a test setup with a controller manager, a fake API server, and fake kubelets that only renew their Leases.
 type bench struct {
 	t       *testing.T
 	kernel  *sim.Kernel
@@ -45,7 +45,7 @@ func newBench(t *testing.T, seed uint64, version string) *bench {
 	return b
 }
 
-// start runs the controllers in a new process; a former one is killed.
+// start runs the controllers in a new process, killing the previous one if there is one.
 func (b *bench) start() {
 	if b.process != nil {
 		b.process.Signal(hardware.SIGKILL)
@@ -58,7 +58,7 @@ func (b *bench) start() {
 
 func (b *bench) at(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(sim.Time(d))) }
 
-// addNode makes a Ready node whose kubelet renews its lease every 10 s.
+// addNode creates a Ready node whose kubelet renews its Lease every 10s.
 func (b *bench) addNode(name, zone string) {
 	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name),
@@ -78,7 +78,7 @@ func (b *bench) addNode(name, zone string) {
 	b.boot(name)
 }
 
-// boot starts a node's kubelet; it posts Ready if the node reads otherwise.
+// boot starts a node's kubelet, which posts a Ready status.
 func (b *bench) boot(name string) {
 	if b.dc.Machine(name) == nil {
 		b.dc.AddMachine(hardware.MachineSpec{Name: name})
@@ -116,7 +116,7 @@ func (b *bench) postReady(name string) {
 	b.server.Put(node)
 }
 
-// crash kills a node's kubelet.
+// crash powers off the named nodes and returns the trace event of the last fault.
 func (b *bench) crash(names ...string) sim.EventID {
 	var id sim.EventID
 	for _, name := range names {
@@ -149,7 +149,7 @@ func ready(node *corev1.Node) corev1.ConditionStatus {
 	return nodeCondition(node, corev1.NodeReady).Status
 }
 
-// addPod makes a Running and Ready pod that tolerates lost nodes for 300 s.
+// addPod creates a Running, Ready pod that tolerates not-ready and unreachable nodes for 300s.
 func (b *bench) addPod(name, node string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: corev1.PodSpec{NodeName: node, Tolerations: defaultTolerations()}}
@@ -157,7 +157,7 @@ func (b *bench) addPod(name, node string) *corev1.Pod {
 	return b.server.Put(pod).(*corev1.Pod)
 }
 
-// defaultTolerations are those that the API server's admission adds.
+// defaultTolerations returns the tolerations that admission adds to every pod.
 func defaultTolerations() []corev1.Toleration {
 	five := int64(300)
 	return []corev1.Toleration{
@@ -173,7 +173,8 @@ func (b *bench) makeReady(pod *corev1.Pod) {
 		LastTransitionTime: metav1.NewTime(b.kernel.Wall(b.kernel.Now()))})
 }
 
-// runNewPods binds what is Pending to a node and has it Ready a second later, and ends what is deleted on live nodes.
+// runNewPods acts as scheduler and kubelets. Every 500ms, it binds unscheduled pods to live nodes and makes them Ready,
+// and removes terminating pods from live nodes.
 func (b *bench) runNewPods(nodes ...string) {
 	n := 0
 	b.kernel.Root().Go("world", func(p *sim.Proc) {
@@ -205,7 +206,8 @@ func (b *bench) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
 				Spec: corev1.PodSpec{Tolerations: defaultTolerations()}}}}).(*appsv1.ReplicaSet)
 }
 
-// when runs until the condition holds, looking every 10 ms, and returns the time; fails after limit.
+// runUntil advances the simulation in steps of 10ms until cond returns true, and returns the simulation time. It fails
+// the test at limit.
 func (b *bench) when(limit time.Duration, what string, cond func() bool) time.Duration {
 	for !cond() {
 		next := b.kernel.Now().Duration() + 10*time.Millisecond
@@ -215,7 +217,7 @@ func (b *bench) when(limit time.Duration, what string, cond func() bool) time.Du
 	return b.kernel.Now().Duration()
 }
 
-// events returns the trace events of a reason, oldest first.
+// events returns the trace events with the given reason, oldest first.
 func (b *bench) events(reason string) []sim.Event {
 	var found []sim.Event
 	for _, e := range b.kernel.Trace().Events() {
@@ -226,7 +228,7 @@ func (b *bench) events(reason string) []sim.Event {
 	return found
 }
 
-// rootCause follows the causes of an event to a fault, or else to the first.
+// rootCause follows the causes of e back to a fault, or to the first event in the chain.
 func (b *bench) rootCause(e sim.Event) sim.Event {
 	for e.Cause != 0 && e.Level != sim.Fault {
 		e = b.kernel.Trace().Event(e.Cause)

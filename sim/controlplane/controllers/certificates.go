@@ -15,23 +15,23 @@ import (
 )
 
 // Models kube-controller-manager's signer and cleaner of CertificateSigningRequests (pkg/controller/certificates/signer
-// and cleaner, v1.36): approved requests get a certificate of the cluster's authority, and old ones are deleted. Leaves
-// out: the approver, which lets kubelets renew their certificates, and how the requests of kubelets are checked.
+// and cleaner, v1.36): approved requests get a certificate signed by the cluster CA, and old requests are deleted.
+// Leaves out: the approver, which lets kubelets renew their certificates, and the validation of kubelet requests.
 
-// signerNames are the signers that the cluster has itself.
+// signerNames lists the built-in signers.
 var signerNames = []string{certificatesv1.KubeAPIServerClientSignerName,
 	certificatesv1.KubeAPIServerClientKubeletSignerName, certificatesv1.KubeletServingSignerName,
 	"kubernetes.io/legacy-unknown"}
 
 const (
-	shortestTerm     = 10 * time.Minute // signer.go duration
-	expirationSince  = 22               // CSRDuration: beta 1.22
-	cleaningPeriod   = time.Hour        // cleaner.go pollingInterval
-	judgedExpiration = time.Hour        // approvedExpiration, deniedExpiration
-	askedExpiration  = 24 * time.Hour   // pendingExpiration
+	shortestTerm     = 10 * time.Minute // minimum validity of a certificate (signer.go duration)
+	expirationSince  = 22               // first minor release with spec.expirationSeconds (CSRDuration, beta in v1.22)
+	cleaningPeriod   = time.Hour        // interval between cleanups (cleaner.go pollingInterval)
+	judgedExpiration = time.Hour        // retention of approved or denied CSRs (approvedExpiration, deniedExpiration)
+	askedExpiration  = 24 * time.Hour   // retention of pending CSRs (pendingExpiration)
 )
 
-// certificateSigner is the controller csrsigning.
+// certificateSigner is the csrsigning controller, which issues certificates for approved CertificateSigningRequests.
 type certificateSigner struct {
 	*manager
 	requests *controlplane.Informer[*certificatesv1.CertificateSigningRequest]
@@ -49,7 +49,7 @@ func newCertificateSigner(m *manager) *certificateSigner {
 }
 
 func (c *certificateSigner) run() {
-	if c.options.SigningCertFile == "" { // app/certificates.go: nothing to sign with
+	if c.options.SigningCertFile == "" { // the controller is disabled without a signing certificate (app/certificates.go)
 		return
 	}
 	c.whenSynced("csr-signing", func(*sim.Proc) { c.queue.RunRetrying("csr-signing", 5, 0, c.sync) }, c.requests)
@@ -87,14 +87,15 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 			return fmt.Errorf("error reading CA cert file %q: %w", c.options.SigningCertFile, err)
 		}
 		next.Status.Certificate = hardware.Certificate{Subject: subject, Issuer: authority.Subject,
-			NotBefore: c.wallNow().Add(-5 * time.Minute), // signer.go: Backdate
+			NotBefore: c.wallNow().Add(-5 * time.Minute), // backdated, as in signer.go
 			NotAfter:  c.wallNow().Add(c.term(r)).Truncate(time.Second)}.PEM()
 	}
 	_, err := api.UpdateStatus(p, c.client, next)
 	return err
 }
 
-// term is how long a certificate is good: as long as was asked for, but not very short, and no longer than usual.
+// certDuration returns the validity of the certificate for r: the requested duration, but at least minCertDuration and
+// at most the configured signing duration.
 func (c *certificateSigner) term(r *certificatesv1.CertificateSigningRequest) time.Duration {
 	if r.Spec.ExpirationSeconds == nil || c.release.Minor < expirationSince {
 		return c.options.SigningDuration
@@ -102,7 +103,8 @@ func (c *certificateSigner) term(r *certificatesv1.CertificateSigningRequest) ti
 	return min(max(time.Duration(*r.Spec.ExpirationSeconds)*time.Second, shortestTerm), c.options.SigningDuration)
 }
 
-// checkUsages refuses what a signer does not sign (signer.go validAPIServerClientUsages).
+// checkUsages returns an error if the signer does not allow the requested key usages (signer.go
+// validAPIServerClientUsages).
 func checkUsages(r *certificatesv1.CertificateSigningRequest) error {
 	if r.Spec.SignerName != certificatesv1.KubeAPIServerClientSignerName {
 		return nil
@@ -120,7 +122,7 @@ func checkUsages(r *certificatesv1.CertificateSigningRequest) error {
 	return nil
 }
 
-// certificateCleaner is the controller csrcleaner.
+// certificateCleaner is the csrcleaner controller, which deletes old CertificateSigningRequests.
 type certificateCleaner struct {
 	*manager
 	requests *controlplane.Informer[*certificatesv1.CertificateSigningRequest]
@@ -138,7 +140,7 @@ func newCertificateCleaner(m *manager) *certificateCleaner {
 
 func (c *certificateCleaner) run() {}
 
-// wait sees to it that the requests are looked at each hour, as long as there are any.
+// scheduleCleanup schedules the next hourly cleanup, unless there are no requests.
 func (c *certificateCleaner) wait() {
 	if c.next.Pending() || c.requests.Len() == 0 {
 		return
@@ -149,7 +151,7 @@ func (c *certificateCleaner) wait() {
 			for _, r := range c.requests.List() {
 				if c.isOld(r) {
 					_ = api.DeleteObject[*certificatesv1.CertificateSigningRequest](p, c.client, api.KeyOf(r),
-						api.DeleteOptions{}) // it is tried again in an hour
+						api.DeleteOptions{}) // a failed deletion is retried in an hour
 				}
 			}
 			c.wait()
@@ -157,7 +159,8 @@ func (c *certificateCleaner) wait() {
 	})
 }
 
-// isOld reports whether a request was answered long ago, waits in vain, or has a certificate that has expired.
+// isExpired reports whether r should be deleted because it was approved or denied long ago, has been pending for too
+// long, or has an expired certificate.
 func (c *certificateCleaner) isOld(r *certificatesv1.CertificateSigningRequest) bool {
 	now := c.wallNow()
 	if own, err := hardware.ParseCertificate(r.Status.Certificate); err == nil && now.After(own.NotAfter) {

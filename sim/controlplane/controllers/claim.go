@@ -12,35 +12,36 @@ import (
 )
 
 // Models how controllers adopt and release objects (pkg/controller/controller_ref_manager.go, v1.36). Upstream uses
-// patches; here a write with a conflict fails and is repeated with the next sync.
+// patches; ksim uses updates, so a conflicting write fails and is retried in the next sync.
 
-// claimer claims objects for an owner.
+// claimer adopts and releases objects on behalf of an owner, like upstream's ControllerRefManager.
 type claimer[T api.Object] struct {
 	*manager
 	owner api.Object
 	match func(T) bool
-	// finalizer, if any, is put on what is adopted and taken off what is released.
+	// finalizer, if set, is added to adopted objects and removed from released ones.
 	finalizer string
 
-	asked    bool // whether the owner is still there
+	asked    bool // whether mayAdopt has already fetched the owner
 	standing error
 }
 
-// claimPods returns those of the owner's pods and of its namespace's orphans that belong to the owner and match.
+// claimPods returns the matching pods of owner, after adopting matching orphans in its namespace and releasing pods
+// that no longer match.
 func (m *manager) claimPods(p *sim.Proc, owner api.Object, match func(*corev1.Pod) bool) ([]*corev1.Pod, error) {
 	c := claimer[*corev1.Pod]{manager: m, owner: owner, match: match}
 	return c.claim(p, m.candidates(owner))
 }
 
-// candidates returns the pods that an owner owns or might adopt.
+// candidates returns the pods that owner owns or might adopt.
 func (m *manager) candidates(owner api.Object) []*corev1.Pod {
 	pods := m.podsByOwner.Get(string(owner.GetUID()))
 	pods = append(pods, m.podsByOwner.Get(orphansOf(owner.GetNamespace()))...)
 	return slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return pod.Namespace != owner.GetNamespace() })
 }
 
-// claim returns those of the objects that belong to the owner: its own that match; orphans that match are adopted
-// first, and its own that no longer match are released.
+// claim returns the objects that belong to the owner. It adopts matching orphans and releases owned objects that no
+// longer match.
 func (c *claimer[T]) claim(p *sim.Proc, objects []T) ([]T, error) {
 	var claimed []T
 	var failure error
@@ -66,7 +67,8 @@ func (c *claimer[T]) claim(p *sim.Proc, objects []T) ([]T, error) {
 	return claimed, failure
 }
 
-// mayAdopt asks the API, once, whether the owner is still there and not being deleted.
+// mayAdopt returns an error if the owner is gone or being deleted. It queries the API server on the first call and
+// caches the result.
 func (c *claimer[T]) mayAdopt(p *sim.Proc) error {
 	if c.asked || c.kernel.Broken("check before adoption") {
 		return c.standing

@@ -14,11 +14,11 @@ import (
 )
 
 // Models kube-controller-manager's aggregation of ClusterRoles (pkg/controller/clusterroleaggregation, v1.36): a role
-// with an aggregationRule gets the rules of all roles that it selects, as admin, edit and view do.
+// with an aggregationRule, such as admin, edit or view, gets the rules of all the roles that it selects.
 
 func newRoleAggregation(m *manager) controller {
 	c := newSimple(m, "clusterrole-aggregation")
-	var sums []api.Key // the roles that have had an aggregationRule
+	var sums []api.Key // roles that have, or once had, an aggregationRule
 	roles := c.watch(api.ClusterRoles, func(obj api.Object) {
 		if obj.(*rbacv1.ClusterRole).AggregationRule != nil && !slices.Contains(sums, api.KeyOf(obj)) {
 			sums = append(sums, api.KeyOf(obj))
@@ -48,7 +48,7 @@ func sameRule(a, b rbacv1.PolicyRule) bool {
 	return slices.Equal(a.Resources, b.Resources) && reflect.DeepEqual(a, b)
 }
 
-// aggregatedRules returns the rules of the roles that a role selects, each once, in the order of the roles' names.
+// aggregatedRules returns the deduplicated rules of the roles that role selects, ordered by role name.
 func aggregatedRules(sum *rbacv1.ClusterRole, roles countable) (rules []rbacv1.PolicyRule, err error) {
 	for i := range sum.AggregationRule.ClusterRoleSelectors {
 		selector, err := metav1.LabelSelectorAsSelector(&sum.AggregationRule.ClusterRoleSelectors[i])

@@ -16,11 +16,12 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models kube-controller-manager's main (cmd/kube-controller-manager/app/controllermanager.go, v1.36): flags, health
-// port, leader election, start of the controllers, a client of its own with its own rate limit for each (NewClient in
-// app/*.go), and how it ended in older releases. Leaves out: leader migration, per-controller credentials.
+// Models kube-controller-manager's main (cmd/kube-controller-manager/app/controllermanager.go, v1.36): flags, the
+// health port, leader election, starting the controllers, a separate rate-limited client for each controller (NewClient
+// in app/*.go), and the exit behavior of older releases. Leaves out: leader migration, per-controller credentials.
 
-// manager is what the controllers of one process share, with the client of one of them (see withClient).
+// manager holds the state shared by all controllers in a process. Each controller has a copy with its own client (see
+// withClient).
 type manager struct {
 	process *hardware.Process
 	kernel  *sim.Kernel
@@ -33,7 +34,7 @@ type manager struct {
 
 	pods        *controlplane.Informer[*corev1.Pod]
 	podsByNode  *controlplane.Index[*corev1.Pod]
-	podsByOwner *controlplane.Index[*corev1.Pod] // by the controller's UID; orphans by orphansOf(namespace)
+	podsByOwner *controlplane.Index[*corev1.Pod] // pods by controller UID; orphans are indexed under orphansOf(namespace)
 	nodes       *controlplane.Informer[*corev1.Node]
 	leases      *controlplane.Informer[*coordinationv1.Lease]
 	replicaSets *controlplane.Informer[*appsv1.ReplicaSet]
@@ -41,7 +42,7 @@ type manager struct {
 	rsByOwner   *controlplane.Index[*appsv1.ReplicaSet]
 }
 
-// sharedInformers are the process's informers, which have a client of their own.
+// sharedInformers holds the informers of a process, which use a separate client.
 type sharedInformers struct {
 	client  api.Client
 	byType  map[*api.Resource]any
@@ -53,16 +54,17 @@ type starter interface {
 	Start()
 }
 
-// View is what a kube-controller-manager shows to observers (hardware.Process.View).
+// View is the state that a kube-controller-manager exposes to observers (hardware.Process.View).
 type View struct {
-	Elector *controlplane.LeaderElector // nil: it does not compete, or not yet
-	Alone   bool                        // its controllers run without leader election
+	Elector *controlplane.LeaderElector // nil if leader election is disabled or has not started
+	Alone   bool                        // the controllers run without leader election
 }
 
-// IsLeader reports whether the process's controllers run: it believes that it leads, or does not care.
+// IsLeader reports whether the process is running its controllers, either because it believes it is the leader or
+// because leader election is disabled.
 func (v *View) IsLeader() bool { return v.Alone || v.Elector != nil && v.Elector.Leading() }
 
-// health is what /healthz depends on.
+// health is the check behind /healthz.
 func (v *View) health() error {
 	if v.Elector == nil {
 		return nil
@@ -70,7 +72,8 @@ func (v *View) health() error {
 	return v.Elector.Check()
 }
 
-// Main is the program kube-controller-manager of a release (v1.36); argv has no program name.
+// Main runs kube-controller-manager in process p. version selects the release, e.g. "v1.36", and argv excludes the
+// program name.
 func Main(p *hardware.Process, argv []string, version string) {
 	release, err := api.ParseRelease(version)
 	if err != nil {
@@ -88,7 +91,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 	if err == nil {
 		err = options.checkControllers(release)
 	}
-	if err == nil && options.ClientCAFile != "" { // DelegatingAuthenticationOptions.ApplyTo (apiserver pkg/server/options)
+	if err == nil && options.ClientCAFile != "" { // as in DelegatingAuthenticationOptions.ApplyTo (apiserver pkg/server/options)
 		if _, missing := p.ReadFile(options.ClientCAFile); missing != nil {
 			err = fmt.Errorf("unable to load client CA provider: %w", missing)
 		}
@@ -131,13 +134,14 @@ func Main(p *hardware.Process, argv []string, version string) {
 	})
 }
 
-// handleSIGTERM makes the controllers' lifetime shorter than the process's, so that a signal can stop them first.
+// handleSIGTERM runs the controllers in a child scope, so that SIGTERM can stop them and release the lock before the
+// process exits.
 func (m *manager) handleSIGTERM(view *View) {
 	m.scope = m.process.Scope().Child("controllers")
 	m.options.LeaderElection.ReleaseOnCancel = true
 	exit := func() { m.process.Exit(0, m.release.ManagerLostExit.Why) }
 	m.process.OnTerm(func() {
-		m.process.OnTerm(func() { m.process.Exit(1, "second signal") }) // apiserver pkg/server/signal.go
+		m.process.OnTerm(func() { m.process.Exit(1, "second signal") }) // a second signal exits immediately (apiserver pkg/server/signal.go)
 		m.scope.Kill("SIGTERM")
 		if view.Elector == nil {
 			exit()
@@ -164,7 +168,8 @@ func clientConfig(p *hardware.Process, o *Options) (controlplane.ClientConfig, e
 	return config, nil
 }
 
-// start competes for the lock and runs the controllers while it is held; losing it ends the process.
+// runWithLeaderElection acquires the lock and runs the controllers while it is held. The process exits if it loses the
+// lock.
 func start(p *sim.Proc, m *manager, view *View) {
 	election := &m.options.LeaderElection
 	if !election.Enabled {
@@ -174,20 +179,21 @@ func start(p *sim.Proc, m *manager, view *View) {
 		return
 	}
 	if err := election.CheckLock(); err != nil {
-		m.process.Exit(255, "error creating lock: "+err.Error()) // klog.Fatalf
+		m.process.Exit(255, "error creating lock: "+err.Error()) // the exit status of klog.Fatalf
 		return
 	}
-	// The lock's client shares the connection of the others, but not their rate limit, which it never comes near.
+	// The lock's client shares the controllers' connection. It is not rate limited, because it would never reach the
+	// limit.
 	elector, err := controlplane.NewLeaderElector(m.process, m.client, *election)
 	if err != nil {
-		m.process.Exit(2, "panic: "+err.Error()) // leaderelection.RunOrDie
+		m.process.Exit(2, "panic: "+err.Error()) // leaderelection.RunOrDie panics
 		return
 	}
 	view.Elector = elector
 	elector.Run(p, m.runControllers)
 	lost := m.release.ManagerLostExit
 	if m.release.ManagerReleasesLock {
-		lost.Code = 0 // Run just returns
+		lost.Code = 0 // upstream's Run returns without an error
 	}
 	m.process.Exit(lost.Code, lost.Why)
 }
@@ -195,7 +201,7 @@ func start(p *sim.Proc, m *manager, view *View) {
 func newManager(p *hardware.Process, client api.Client, release *api.Release, options *Options) *manager {
 	m := &manager{process: p, kernel: p.Kernel(), scope: client.Scope(), client: client, release: release,
 		options: options, shared: &sharedInformers{client: client, byType: map[*api.Resource]any{}}}
-	if release.Minor < 35 { // lists are watches since (client-go features/known_features.go WatchListClient)
+	if release.Minor < 35 { // since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
 		m.shared.client = controlplane.Throttled(client, options.RateLimit)
 	}
 	m.pods = informerFor[*corev1.Pod](m, api.Pods)
@@ -209,7 +215,7 @@ func newManager(p *hardware.Process, client api.Client, release *api.Release, op
 	return m
 }
 
-// informerFor returns the process's informer of a resource, making it when it is first asked for.
+// informerFor returns the shared informer for resource, creating it on first use.
 func informerFor[T api.Object](m *manager, resource *api.Resource) *controlplane.Informer[T] {
 	if inf, ok := m.shared.byType[resource].(*controlplane.Informer[T]); ok {
 		return inf
@@ -220,8 +226,8 @@ func informerFor[T api.Object](m *manager, resource *api.Resource) *controlplane
 	return inf
 }
 
-// withClient returns the manager as a controller sees it that has a client, and so a token bucket, of its own: all that
-// it asks for and writes, events included, shares it (ControllerContext.NewClient; each controller's Run has
+// withClient returns a copy of m with its own rate-limited client, for use by one controller. All of that controller's
+// requests, including Events, share the limit (ControllerContext.NewClient; each controller's Run calls
 // StartRecordingToSink with its own client).
 func (m *manager) withClient(limit controlplane.RateLimit) *manager {
 	own := *m
@@ -229,9 +235,9 @@ func (m *manager) withClient(limit controlplane.RateLimit) *manager {
 	return &own
 }
 
-// runControllers makes all controllers, fills their caches and starts them.
+// runControllers creates all controllers and starts them and their informers.
 func (m *manager) runControllers(p *sim.Proc) {
-	// If the API server is not running we should wait for some time and fail only then.
+	// Give the API server some time to come up before failing.
 	if err := controlplane.WaitForAPIServer(p, m.shared.client, 10*time.Second); err != nil {
 		m.process.Exit(1, err.Error())
 		return
@@ -241,7 +247,7 @@ func (m *manager) runControllers(p *sim.Proc) {
 	}
 }
 
-// whenSynced runs fn in a process when the informers have synced, as every controller's Run does.
+// whenSynced runs fn in a new process once the informers have synced, as every upstream controller's Run does.
 func (m *manager) whenSynced(name string, fn func(p *sim.Proc), informers ...controlplane.Syncer) {
 	if m.kernel.Broken(name) {
 		return
@@ -252,27 +258,27 @@ func (m *manager) whenSynced(name string, fn func(p *sim.Proc), informers ...con
 	})
 }
 
-// recorder returns an event recorder that reports as that component of the manager.
+// recorder returns an event recorder whose Events name component as their source.
 func (m *manager) recorder(component string) *controlplane.Recorder {
 	return controlplane.NewRecorder(m.client, component).On("", m.process.Machine().Clock().Now)
 }
 
-// now is what the machine's clock shows, as objects' timestamps have it.
+// now returns the machine's wall clock time, truncated to seconds like API timestamps.
 func (m *manager) now() metav1.Time {
 	return metav1.NewTime(m.process.Machine().Clock().Now().Truncate(time.Second))
 }
 
-// because makes the write that an object came from the current cause.
+// setCause makes the write that produced obj the current trace cause.
 func (m *manager) because(obj api.Object) { m.kernel.Because(api.CauseOf(m.kernel, obj)) }
 
-// emit writes a trace event and makes it the cause of what follows.
+// emit emits a trace event and makes it the current cause.
 func (m *manager) emit(e sim.Event) sim.EventID {
 	id := m.scope.Emit(e)
 	m.kernel.Because(id)
 	return id
 }
 
-// seconds writes a duration as 53.1 s, or 50 s when it is whole.
+// formatSeconds formats d in seconds with at most one decimal place, e.g. "53.1 s" or "50 s".
 func seconds(d time.Duration) string {
 	tenths := int64(d.Round(100*time.Millisecond) / (100 * time.Millisecond))
 	if tenths%10 == 0 {
@@ -281,7 +287,7 @@ func seconds(d time.Duration) string {
 	return fmt.Sprintf("%d.%d s", tenths/10, tenths%10)
 }
 
-// plural writes 1 pod, 2 pods.
+// plural formats a count with its noun, e.g. "1 pod" or "2 pods".
 func plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -18,25 +18,27 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models kube-controller-manager's CronJob controller (pkg/controller/cronjob, v1.36): a Job for each time of the
-// schedule by this machine's clock, concurrencyPolicy, startingDeadlineSeconds, history limits; and its predecessor,
-// which checks every 10 s (K@1.20). Leaves out: time zones other than UTC.
+// Models kube-controller-manager's CronJob controller (pkg/controller/cronjob, v1.36): one Job per scheduled time
+// according to the local clock, concurrencyPolicy, startingDeadlineSeconds and history limits, as well as the older
+// controller, which polls every 10s (K@1.20). Leaves out: time zones other than UTC.
 
 const (
-	// pkg/controller/cronjob nextScheduleDelta: clocks differ a little.
+	// nextScheduleDelta is added to requeue delays to allow for clock skew (pkg/controller/cronjob).
 	cronDelta = 100 * time.Millisecond
-	// K@1.20:pkg/controller/cronjob/cronjob_controller.go Run.
+	// legacyCronPeriod is the poll interval of the old CronJob controller
+	// (K@1.20:pkg/controller/cronjob/cronjob_controller.go Run).
 	oldCronPeriod = 10 * time.Second
-	// pkg/controller/cronjob/utils.go mostRecentScheduleTime: so many missed times are worth a warning.
+	// maxMissedSchedules is the number of missed start times above which the controller warns
+	// (pkg/controller/cronjob/utils.go mostRecentScheduleTime).
 	manyMissed = 100
 )
 
-// cronJobController is the controller.
+// cronJobController creates the Jobs of CronJobs on schedule.
 type cronJobController struct {
 	*manager
 	cronJobs *controlplane.Informer[*batchv1.CronJob]
 	jobs     *controlplane.Informer[*batchv1.Job]
-	byOwner  *controlplane.Index[*batchv1.Job] // by the namespace and name of their controller
+	byOwner  *controlplane.Index[*batchv1.Job] // Jobs by the namespace and name of their CronJob
 	queue    *controlplane.WorkQueue[api.Key]
 	events   *controlplane.Recorder
 	started  sim.Time
@@ -87,7 +89,8 @@ func (jm *cronJobController) run() {
 	}, jm.jobs, jm.cronJobs)
 }
 
-// look returns when a CronJob is looked at that is due in d.
+// requeueDelay returns the delay before syncing a CronJob that is due in d. Releases that poll round it up to the next
+// poll.
 func (jm *cronJobController) look(d time.Duration) time.Duration {
 	if jm.release.CronJobsQueued {
 		return d
@@ -96,7 +99,7 @@ func (jm *cronJobController) look(d time.Duration) time.Duration {
 	return (since+d+oldCronPeriod-1)/oldCronPeriod*oldCronPeriod - since
 }
 
-// updated queues a CronJob that has changed; one with a new schedule for its next time.
+// updateCronJob queues a changed CronJob. If its schedule changed, it is queued for the next scheduled time instead.
 func (jm *cronJobController) updated(old, cj *batchv1.CronJob) {
 	if old.Spec.Schedule == cj.Spec.Schedule {
 		jm.queue.Add(api.KeyOf(cj))
@@ -107,16 +110,16 @@ func (jm *cronJobController) updated(old, cj *batchv1.CronJob) {
 
 func (m *manager) wallNow() time.Time { return m.process.Machine().Clock().Now() }
 
-// cronSync is one sync of one CronJob.
+// cronSync holds the state of one sync of a CronJob.
 type cronSync struct {
 	*cronJobController
-	cj      *batchv1.CronJob // our own copy
+	cj      *batchv1.CronJob // a private copy of the CronJob
 	jobs    []*batchv1.Job
 	cause   sim.EventID
-	changed bool // its status
+	changed bool // whether the status must be written
 }
 
-// sync returns after how long the CronJob is to be looked at again, 0: when something changes.
+// sync reconciles a CronJob and returns the delay until its next sync, or 0 if it need not be requeued.
 func (jm *cronJobController) sync(p *sim.Proc, key api.Key) (time.Duration, error) {
 	cached, ok := jm.cronJobs.Get(key)
 	if !ok {
@@ -136,7 +139,7 @@ func (jm *cronJobController) sync(p *sim.Proc, key api.Key) (time.Duration, erro
 	return after, err
 }
 
-// compareStart orders Jobs by when they started, those that have not last (byJobStartTime).
+// compareStart orders Jobs by start time, with unstarted Jobs last (byJobStartTime).
 func compareStart(a, b *batchv1.Job) int {
 	x, y := a.Status.StartTime, b.Status.StartTime
 	switch {
@@ -176,7 +179,7 @@ func (s *cronSync) cleanUp(p *sim.Proc) {
 	}
 }
 
-// delete deletes a Job with its pods; false: it failed.
+// deleteJob deletes a Job and its pods and reports whether it succeeded.
 func (s *cronSync) delete(p *sim.Proc, name string, uid types.UID) bool {
 	background := metav1.DeletePropagationBackground
 	p.Because(s.cause)
@@ -191,7 +194,7 @@ func (s *cronSync) delete(p *sim.Proc, name string, uid types.UID) bool {
 	return true
 }
 
-// forget takes a Job off the list of the active ones.
+// removeActive removes a Job from the CronJob's status.active.
 func (s *cronSync) forget(uid types.UID) {
 	s.cj.Status.Active = slices.DeleteFunc(s.cj.Status.Active, func(ref corev1.ObjectReference) bool {
 		return ref.UID == uid
@@ -203,7 +206,7 @@ func isActiveJob(cj *batchv1.CronJob, uid types.UID) bool {
 	return slices.ContainsFunc(cj.Status.Active, func(ref corev1.ObjectReference) bool { return ref.UID == uid })
 }
 
-// look brings the status in line with the Jobs that there are.
+// reconcileActive updates the CronJob's status to match the Jobs that exist.
 func (s *cronSync) look(p *sim.Proc) error {
 	there := map[types.UID]bool{}
 	for _, job := range s.jobs {
@@ -250,7 +253,7 @@ func (s *cronSync) look(p *sim.Proc) error {
 	return nil
 }
 
-// run makes a Job if its time has come.
+// run creates a Job if one is due, and returns the delay until the next scheduled time.
 func (s *cronSync) run(p *sim.Proc) (time.Duration, error) {
 	if err := s.look(p); err != nil {
 		return 0, err
@@ -302,7 +305,8 @@ func (s *cronSync) run(p *sim.Proc) (time.Duration, error) {
 	return untilNext(s.cj, now, schedule), nil
 }
 
-// jobName is the same for the same time, so that no time has two Jobs.
+// jobName returns the name of the Job for a scheduled time. The name is deterministic, so that no scheduled time gets
+// two Jobs.
 func (s *cronSync) jobName(at time.Time) string {
 	if !s.release.CronJobsQueued {
 		return fmt.Sprintf("%s-%d", s.cj.Name, at.Unix())
@@ -310,7 +314,8 @@ func (s *cronSync) jobName(at time.Time) string {
 	return fmt.Sprintf("%s-%d", s.cj.Name, at.Unix()/60)
 }
 
-// create makes the Job of a time; false: somebody else has.
+// create creates the Job for a scheduled time. It returns false if the Job could not be created or is already accounted
+// for.
 func (s *cronSync) create(p *sim.Proc, at time.Time) (bool, error) {
 	template := s.cj.Spec.JobTemplate.DeepCopy()
 	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: s.cj.Namespace, Name: s.jobName(at),

@@ -8,19 +8,19 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 )
 
-// Models which times of a schedule a CronJob has missed, and when the next is (pkg/controller/cronjob/utils.go, v1.36).
+// Models the computation of a CronJob's missed and next scheduled times (pkg/controller/cronjob/utils.go, v1.36).
 
 var errScheduleTooDense = errors.New("time difference between two schedules is less than 1 second")
 
-// missedSchedules are the times since the last Job that have passed without one.
+// missedSchedules describes the scheduled times that have passed since a CronJob last created a Job.
 type missedSchedules struct {
-	since time.Time // the last Job's time, or when the CronJob was made
-	last  time.Time // the latest, zero if there is none
-	count int64     // about how many
+	since time.Time // the last scheduled time, or the CronJob's creation time
+	last  time.Time // the most recent missed time, or zero if there is none
+	count int64     // approximate number of missed times
 }
 
-// missedTimes finds them; deadline says that what is beyond startingDeadlineSeconds is not looked at
-// (mostRecentScheduleTime).
+// missedTimes returns the scheduled times that cj has missed. If deadline is true, times older than
+// startingDeadlineSeconds are ignored (mostRecentScheduleTime).
 func missedTimes(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, deadline bool) (missedSchedules, error) {
 	m := missedSchedules{since: cj.CreationTimestamp.UTC()}
 	if cj.Status.LastScheduleTime != nil {
@@ -44,7 +44,7 @@ func missedTimes(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, dea
 	if between < 1 {
 		return m, errScheduleTooDense
 	}
-	m.count = (now.Unix()-first.Unix())/between + 1 // a Duration holds only 292 years, and first may be in the year 1
+	m.count = (now.Unix()-first.Unix())/between + 1 // use Unix seconds: a Duration holds only 292 years, and first may be in the year 1
 	from := time.Unix(first.Unix()+(m.count-2)*between, 0).In(first.Location())
 	for t := schedule.Next(from); !t.After(now); t = schedule.Next(t) {
 		m.last = t
@@ -52,7 +52,8 @@ func missedTimes(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, dea
 	return m, nil
 }
 
-// untilNext is how long after now a CronJob is to be looked at for its next time (nextScheduleTimeDuration).
+// untilNextSchedule returns the delay from now until cj must be synced for its next scheduled time
+// (nextScheduleTimeDuration).
 func untilNext(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule) time.Duration {
 	m, err := missedTimes(cj, now, schedule, false)
 	from := m.last

@@ -14,18 +14,19 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models kube-controller-manager's DaemonSet controller (pkg/controller/daemon, v1.36): which nodes get a pod, its
-// tolerations, adoption, failed pods' back-off, OnDelete and RollingUpdate by maxUnavailable or maxSurge.
+// Models kube-controller-manager's DaemonSet controller (pkg/controller/daemon, v1.36): which nodes get a pod, the
+// pods' tolerations, adoption, backoff for failed pods, OnDelete, and RollingUpdate with maxUnavailable or maxSurge.
 
 const (
-	// pkg/controller/daemon BurstReplicas.
+	// daemonBurst limits the pod creations and deletions per sync (pkg/controller/daemon BurstReplicas).
 	daemonBurst = 250
-	// cmd/kube-controller-manager/app/apps.go: failedPodsBackoff 1 s to 15 min.
+	// The backoff for replacing failed daemon pods grows from 1s to 15 minutes (cmd/kube-controller-manager/app/apps.go
+	// failedPodsBackoff).
 	failedDaemonBackoff    = time.Second
 	failedDaemonBackoffMax = 15 * time.Minute
 )
 
-// daemonSetController is the controller.
+// daemonSetController runs one pod of each DaemonSet on every eligible node.
 type daemonSetController struct {
 	*manager
 	control      *podControl
@@ -33,7 +34,7 @@ type daemonSetController struct {
 	queue        *controlplane.WorkQueue[api.Key]
 	nodeQueue    *controlplane.WorkQueue[string]
 	expectations *controlplane.Expectations
-	failures     map[string]*podBackoff // by DaemonSet's UID and node
+	failures     map[string]*podBackoff // backoff for failed pods, by DaemonSet UID, generation and node
 }
 
 type podBackoff struct {
@@ -50,7 +51,7 @@ func newDaemonSetController(m *manager) *daemonSetController {
 	m.daemonSets.Handle(controlplane.Handler[*appsv1.DaemonSet]{
 		OnAdd: func(ds *appsv1.DaemonSet) { dsc.queue.Add(api.KeyOf(ds)) },
 		OnUpdate: func(old, ds *appsv1.DaemonSet) {
-			if old.UID != ds.UID { // made again under its name
+			if old.UID != ds.UID { // the DaemonSet was recreated with the same name
 				dsc.expectations.Delete(api.KeyOf(old))
 			}
 			dsc.queue.Add(api.KeyOf(ds))
@@ -107,7 +108,7 @@ func (dsc *daemonSetController) updateNode(old, node *corev1.Node) {
 	}
 }
 
-// syncNode queues the DaemonSets for which a node that was added or changed makes a difference.
+// syncNode queues the DaemonSets affected by a new or changed node.
 func (dsc *daemonSetController) syncNode(_ *sim.Proc, name string) {
 	node, ok := dsc.nodes.Named("", name)
 	if !ok {
@@ -144,7 +145,7 @@ func (dsc *daemonSetController) addPod(pod *corev1.Pod) {
 	}
 }
 
-// enqueueMatching queues the DaemonSets that might adopt an orphan.
+// enqueueMatching queues the DaemonSets that might adopt an orphaned pod.
 func (dsc *daemonSetController) enqueueMatching(pod *corev1.Pod) {
 	for i := range dsc.daemonSets.Len() {
 		if ds := dsc.daemonSets.At(i); ds.Namespace == pod.Namespace && selects(ds.Spec.Selector, pod.Labels) {
@@ -181,10 +182,11 @@ func (dsc *daemonSetController) deletePod(pod *corev1.Pod) {
 	}
 }
 
-// daemonTolerations are what every pod of a DaemonSet tolerates (util/daemonset_util.go
-// AddOrUpdateDaemonPodTolerations). They replace those of the template, so its tolerationSeconds do not count.
+// daemonTolerations returns the tolerations of spec plus those that every DaemonSet pod gets (util/daemonset_util.go
+// AddOrUpdateDaemonPodTolerations). The latter replace matching tolerations of the template, so its tolerationSeconds
+// have no effect.
 func daemonTolerations(spec *corev1.PodSpec) []corev1.Toleration {
-	all := append(make([]corev1.Toleration, 0, len(spec.Tolerations)+7), spec.Tolerations...) // room for those below
+	all := append(make([]corev1.Toleration, 0, len(spec.Tolerations)+7), spec.Tolerations...) // reserve room for the tolerations added below
 	add := func(key string, effect corev1.TaintEffect) {
 		forever := corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: effect}
 		all = slices.DeleteFunc(all, func(t corev1.Toleration) bool { return forever.MatchToleration(&t) })
@@ -202,7 +204,8 @@ func daemonTolerations(spec *corev1.PodSpec) []corev1.Toleration {
 	return all
 }
 
-// shouldRunDaemonPod reports whether a node should get a pod of the DaemonSet, and whether one that is there may stay.
+// shouldRunDaemonPod reports whether node should get a pod of the DaemonSet, and whether an existing pod may keep
+// running there.
 func shouldRunDaemonPod(node *corev1.Node, ds *appsv1.DaemonSet) (run, stay bool) {
 	spec := &ds.Spec.Template.Spec
 	if spec.NodeName != "" && spec.NodeName != node.Name || !api.MatchesNode(spec, node) {
@@ -258,12 +261,12 @@ func (dsc *daemonSetController) sync(p *sim.Proc, key api.Key) error {
 	return err
 }
 
-// podsByTarget returns the DaemonSet's pods by the node that they run on or are meant for.
+// podsByTarget returns the DaemonSet's pods, grouped by the node that they are bound or pinned to.
 func (dsc *daemonSetController) podsByTarget(ds *appsv1.DaemonSet) map[string][]*corev1.Pod {
 	byNode := map[string][]*corev1.Pod{}
 	for _, pod := range dsc.podsByOwner.Get(string(ds.UID)) {
 		if isTerminal(pod) && pod.DeletionTimestamp != nil && dsc.release.DaemonSetForgetsEnded {
-			continue // it has ended and is only waited for
+			continue // the pod has terminated and is only awaiting removal
 		}
 		name := targetNode(pod)
 		byNode[name] = append(byNode[name], pod)
@@ -271,7 +274,7 @@ func (dsc *daemonSetController) podsByTarget(ds *appsv1.DaemonSet) map[string][]
 	return byNode
 }
 
-// targetNode is the node that a daemon pod is bound to or pinned to by its affinity.
+// targetNode returns the node that a daemon pod is bound to, or pinned to by its node affinity.
 func targetNode(pod *corev1.Pod) string {
 	if pod.Spec.NodeName != "" || pod.Spec.Affinity == nil || pod.Spec.Affinity.NodeAffinity == nil {
 		return pod.Spec.NodeName
@@ -290,7 +293,7 @@ func targetNode(pod *corev1.Pod) string {
 	return ""
 }
 
-// manage gives each node that should have one its pod, and deletes pods where none should be.
+// manage creates pods on nodes that need one and deletes pods from nodes that should have none.
 func (dsc *daemonSetController) manage(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
 	byNode := dsc.podsByTarget(ds)
 	var needing []string
@@ -320,7 +323,7 @@ func (dsc *daemonSetController) manage(p *sim.Proc, ds *appsv1.DaemonSet, hash s
 	for name, pods := range byNode { // any order: sorted below
 		for _, pod := range pods {
 			if name != "" && pod.Spec.NodeName == "" && pod.DeletionTimestamp == nil {
-				victims = append(victims, pod) // never scheduled, and its node is gone
+				victims = append(victims, pod) // the pod was never scheduled and its node is gone
 			}
 		}
 	}
@@ -328,8 +331,8 @@ func (dsc *daemonSetController) manage(p *sim.Proc, ds *appsv1.DaemonSet, hash s
 	return dsc.syncNodes(p, ds, victims, needing, hash)
 }
 
-// excess returns those of a node's pods that are to be deleted: ended ones, within their back-off, and all but the
-// oldest, or what surging does not need. none: no pod of the node runs or is to run.
+// excessPods returns the daemon pods to delete from a node: terminated pods (subject to backoff), and all running pods
+// except the oldest or those that a surge needs. none reports whether the node has no running or pending pod.
 func (dsc *daemonSetController) excess(ds *appsv1.DaemonSet, node string, pods []*corev1.Pod,
 	hash string) (victims []*corev1.Pod, none bool) {
 	var running []*corev1.Pod
@@ -362,8 +365,8 @@ func (dsc *daemonSetController) excess(ds *appsv1.DaemonSet, node string, pods [
 	return victims, len(running) == 0
 }
 
-// failedBackoff returns after how long a failed pod of a node, which must wait to be replaced, is looked at again; 0
-// starts the next, doubled, wait.
+// failedBackoff returns how long to wait before replacing a failed pod on node. If the pod can be replaced now, it
+// returns 0 and doubles the backoff.
 func (dsc *daemonSetController) failedBackoff(ds *appsv1.DaemonSet, node string) time.Duration {
 	key := fmt.Sprintf("%s/%d/%s", ds.UID, ds.Status.ObservedGeneration, node)
 	now := dsc.kernel.Now()
@@ -373,13 +376,13 @@ func (dsc *daemonSetController) failedBackoff(ds *appsv1.DaemonSet, node string)
 		dsc.failures[key] = &podBackoff{failedDaemonBackoff, now}
 		return 0
 	case now < b.last.Add(b.delay):
-		return b.delay // as upstream: all of it
+		return b.delay // the full delay rather than the remainder, as upstream does
 	}
 	b.delay, b.last = min(2*b.delay, failedDaemonBackoffMax), now
 	return 0
 }
 
-// syncNodes deletes pods and creates pods for nodes, both at most daemonBurst.
+// syncNodes deletes the victims and creates pods on the given nodes, up to daemonBurst of each.
 func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, victims []*corev1.Pod,
 	needing []string, hash string) error {
 	victims, needing = victims[:min(len(victims), daemonBurst)], needing[:min(len(needing), daemonBurst)]
@@ -420,7 +423,8 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 	return err
 }
 
-// podFor makes the pod of a node: pinned to it by its affinity and left to the scheduler, or, in old releases, bound.
+// podFor builds the daemon pod for node. The pod is pinned by node affinity and left to the scheduler, except in old
+// releases, where it is bound directly.
 func (dsc *daemonSetController) podFor(ds *appsv1.DaemonSet, node, hash string) *corev1.Pod {
 	pod := dsc.control.fromTemplate(&ds.Spec.Template, ds, ownerReference(ds))
 	if pod.Labels == nil {
@@ -445,7 +449,7 @@ func (dsc *daemonSetController) podFor(ds *appsv1.DaemonSet, node, hash string) 
 	if pod.Spec.Affinity.NodeAffinity == nil {
 		pod.Spec.Affinity.NodeAffinity = &corev1.NodeAffinity{}
 	}
-	// The terms that were there have been checked already; they are replaced.
+	// The template's node selector terms have already been checked, so they can be replaced.
 	pod.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution = &corev1.NodeSelector{
 		NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: field}}}
 	return pod

@@ -11,10 +11,11 @@ import (
 	"ksim/sim/api"
 )
 
-// Models pkg/controller/daemon update.go and the status of DaemonSets, v1.36: the rolling update, by deleting old pods
-// first or, with maxSurge, new pods first. Nodes are processed by name; upstream uses the random order of a map.
+// Models the rolling update and status of DaemonSets (pkg/controller/daemon update.go, v1.36): old pods are deleted
+// first or, with maxSurge, new pods are created first. Nodes are processed in a fixed order, whereas upstream iterates
+// over a map.
 
-// surges reports whether new pods are made beside the old ones.
+// allowsSurge reports whether a rolling update of ds creates new pods before it deletes the old ones.
 func (dsc *daemonSetController) surges(ds *appsv1.DaemonSet) bool {
 	return dsc.maxSurge(ds, 1) > 0
 }
@@ -28,9 +29,9 @@ func (dsc *daemonSetController) maxSurge(ds *appsv1.DaemonSet, desired int32) in
 	return scaled(update.MaxSurge, desired, true)
 }
 
-// limits returns how many new pods may be made beside old ones, and how many pods may be unavailable.
+// updateLimits returns the DaemonSet's maxSurge and maxUnavailable as absolute numbers.
 func (dsc *daemonSetController) limits(ds *appsv1.DaemonSet, desired int32) (surge, unavailable int32) {
-	one := intOrPercent("1") // pkg/apis/apps/v1/defaults.go
+	one := intOrPercent("1") // the default maxUnavailable (pkg/apis/apps/v1/defaults.go)
 	limit := &one
 	if update := ds.Spec.UpdateStrategy.RollingUpdate; update != nil && update.MaxUnavailable != nil {
 		limit = update.MaxUnavailable
@@ -42,7 +43,8 @@ func (dsc *daemonSetController) limits(ds *appsv1.DaemonSet, desired int32) (sur
 	return surge, unavailable
 }
 
-// byPlaceAndAge sorts pods that have a node first, then older ones (podByCreationTimestampAndPhase).
+// byScheduledThenAge sorts scheduled pods before unscheduled ones, then older before newer
+// (podByCreationTimestampAndPhase).
 func byPlaceAndAge(a, b *corev1.Pod) int {
 	switch {
 	case (a.Spec.NodeName != "") != (b.Spec.NodeName != ""):
@@ -57,8 +59,8 @@ func hasHash(pod *corev1.Pod, hash string) bool {
 	return pod.Labels[appsv1.DefaultDaemonSetUniqueLabelKey] == hash
 }
 
-// notSurging returns those of a node's running pods that surging does not need: at most one new and one old pod stay,
-// and of both the old one goes when it is not ready, or the new one available.
+// excessSurgePods returns the running pods of a node that a surge update does not need. At most one new and one old pod
+// are kept. If both exist, the old pod is deleted once it is not ready or the new pod is available.
 func (dsc *daemonSetController) notSurging(ds *appsv1.DaemonSet, running []*corev1.Pod, hash string) []*corev1.Pod {
 	var fresh, old *corev1.Pod
 	var victims []*corev1.Pod
@@ -78,15 +80,16 @@ func (dsc *daemonSetController) notSurging(ds *appsv1.DaemonSet, running []*core
 	return victims
 }
 
-// daemonNode is what a rolling update sees of a node.
+// daemonNode is the state of one node during a DaemonSet's rolling update.
 type daemonNode struct {
 	name       string
 	fresh, old *corev1.Pod
-	run        bool // it should have a pod
-	excess     bool // it has more pods than one of each kind
+	run        bool // the node should run a daemon pod
+	excess     bool // the node has more than one old pod or more than one new pod
 }
 
-// updateNodes returns the nodes that have pods of the DaemonSet or should have, by name, and how many should.
+// nodesForUpdate returns the nodes that have or should have a pod of the DaemonSet, and the number of nodes that
+// should.
 func (dsc *daemonSetController) updateNodes(ds *appsv1.DaemonSet, hash string) (nodes []daemonNode, desired int32) {
 	byNode := dsc.podsByTarget(ds)
 	add := func(name string, run bool) {
@@ -125,7 +128,7 @@ func (dsc *daemonSetController) updateNodes(ds *appsv1.DaemonSet, hash string) (
 	return nodes, desired
 }
 
-// rollingUpdate replaces outdated pods as far as the limits allow.
+// rollingUpdate replaces outdated pods within the limits of maxSurge and maxUnavailable.
 func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
 	nodes, desired := dsc.updateNodes(ds, hash)
 	surge, unavailable := dsc.limits(ds, desired)
@@ -139,9 +142,9 @@ func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet,
 	return dsc.syncNodes(p, ds, victims, needing, hash)
 }
 
-// outdated returns the old pods that go now: those that are not available at once, others as far as so many may be
-// unavailable. A node whose pod is missing, or terminating for ever, counts as unavailable; one whose old pod is not
-// available does not in v1.21 to v1.30, which replace a pod too many therefore.
+// oldPodsToDelete returns the old pods to delete now: all unavailable ones, and as many available ones as limit allows.
+// A node whose pod is missing or stuck terminating counts as unavailable. In v1.21 to v1.30, a node with an unavailable
+// old pod does not count, so those releases replace one pod too many.
 func (dsc *daemonSetController) outdated(ds *appsv1.DaemonSet, nodes []daemonNode, limit int32) []*corev1.Pod {
 	unavailable, now := int32(0), dsc.now()
 	var broken, candidates []*corev1.Pod
@@ -166,8 +169,9 @@ func (dsc *daemonSetController) outdated(ds *appsv1.DaemonSet, nodes []daemonNod
 	return append(broken, candidates[:allowed]...)
 }
 
-// outdatedOld is outdated up to v1.20, where only nodes that should have a pod count: a dead one, whose taint the pod
-// does not tolerate, does not hold up the others (rollingUpdate, getUnavailableNumbers, v1.20).
+// oldPodsToDeleteLegacy is oldPodsToDelete for releases up to v1.20, which count only nodes that should have a pod. A
+// dead node whose taint the pod does not tolerate therefore does not block the update (rollingUpdate,
+// getUnavailableNumbers, v1.20).
 func (dsc *daemonSetController) outdatedOld(ds *appsv1.DaemonSet, nodes []daemonNode, limit int32) []*corev1.Pod {
 	isAvailable := func(pod *corev1.Pod) bool {
 		return pod != nil && isPodAvailable(pod, ds.Spec.MinReadySeconds, dsc.now())
@@ -193,8 +197,8 @@ func (dsc *daemonSetController) outdatedOld(ds *appsv1.DaemonSet, nodes []daemon
 	return victims
 }
 
-// surge returns the old pods that go now, because a new one is available in their place or they have none to wait for,
-// and the nodes that get a new pod beside an old one.
+// planSurge returns the old pods to delete now, because their replacement is available or they need none, and the nodes
+// that get a new pod alongside the old one.
 func (dsc *daemonSetController) surge(ds *appsv1.DaemonSet, nodes []daemonNode, desired,
 	limit int32) (victims []*corev1.Pod, needing []string) {
 	now := dsc.now()
@@ -203,7 +207,7 @@ func (dsc *daemonSetController) surge(ds *appsv1.DaemonSet, nodes []daemonNode, 
 	}
 	var surging, available int32
 	var candidates []string
-	var misplaced []*corev1.Pod // of nodes that should have none
+	var misplaced []*corev1.Pod // old pods on nodes that should have none
 	for _, n := range nodes {
 		if n.excess {
 			surging++
@@ -236,7 +240,7 @@ func (dsc *daemonSetController) surge(ds *appsv1.DaemonSet, nodes []daemonNode, 
 	return victims, append(needing, candidates[:allowed]...)
 }
 
-// cleanupHistory deletes old revisions beyond the limit that no pod has.
+// cleanupHistory deletes unused ControllerRevisions beyond the revision history limit.
 func (dsc *daemonSetController) cleanupHistory(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
 	revisions, err := dsc.history.of(p, ds, ds.Spec.Selector)
 	if err != nil || len(revisions) < 2 {

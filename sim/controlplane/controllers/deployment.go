@@ -15,27 +15,29 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models kube-controller-manager's Deployment controller (pkg/controller/deployment, v1.36): rolling update,
-// Recreate, pause, proportional scaling, revisions, history limit, progress deadline. Leaves out: rollbackTo of
+// Models kube-controller-manager's Deployment controller (pkg/controller/deployment, v1.36): rolling updates, Recreate,
+// pausing, proportional scaling, revisions, the history limit and the progress deadline. Leaves out: rollbackTo of
 // extensions/v1beta1.
 
-// deploymentMaxRetries is after how many failures a Deployment is dropped (pkg/controller/deployment maxRetries).
+// deploymentMaxRetries is how many times a failed sync is retried before the Deployment is dropped from the queue
+// (pkg/controller/deployment maxRetries).
 const deploymentMaxRetries = 15
 
-// deploymentController is the controller. It edits ReplicaSets only; pods are theirs.
+// deploymentController rolls out Deployments by creating and scaling ReplicaSets. It never modifies pods.
 type deploymentController struct {
 	*manager
 	deployments *controlplane.Informer[*appsv1.Deployment]
 	events      *controlplane.Recorder
 	queue       *controlplane.WorkQueue[api.Key]
-	compared    map[types.UID]comparison // of ReplicaSets, by UID
-	draft       appsv1.ReplicaSet        // see draftOf
+	compared    map[types.UID]comparison // cached template comparisons, by ReplicaSet UID
+	draft       appsv1.ReplicaSet        // scratch ReplicaSet reused by draftOf
 	copies      sim.Spares[appsv1.Deployment]
 }
 
-// comparison remembers whether a ReplicaSet has its Deployment's template: looking costs much and changes seldom.
+// templateComparison caches whether a ReplicaSet has its Deployment's pod template. The comparison is expensive and its
+// result rarely changes.
 type comparison struct {
-	deployment, replicaSet int64 // generations
+	deployment, replicaSet int64 // generations of the two objects when they were compared
 	owner                  types.UID
 	equal                  bool
 }
@@ -73,7 +75,7 @@ func (dc *deploymentController) replicaSetChanged(rs *appsv1.ReplicaSet) {
 		dc.enqueueOwner(rs)
 		return
 	}
-	for i := range dc.deployments.Len() { // an orphan: whoever might adopt it
+	for i := range dc.deployments.Len() { // queue every Deployment that might adopt the orphan
 		if d := dc.deployments.At(i); d.Namespace == rs.Namespace && selects(d.Spec.Selector, rs.Labels) {
 			dc.queue.Add(api.KeyOf(d))
 		}
@@ -99,7 +101,7 @@ func (dc *deploymentController) ownerOf(rs *appsv1.ReplicaSet) *appsv1.Deploymen
 	return ownerOf(dc.deployments, "Deployment", rs)
 }
 
-// podDeleted wakes a Recreate Deployment that waits for the last of its old pods.
+// podDeleted queues a Recreate Deployment once the last of its pods is gone.
 func (dc *deploymentController) podDeleted(pod *corev1.Pod) {
 	ref := controllerOf(pod)
 	if ref == nil || ref.Kind != "ReplicaSet" {
@@ -127,7 +129,7 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 		return nil
 	}
 	d := dc.withOwnStatus(cached)
-	defer dc.copies.Give(d) // whatever is written has a copy of its own
+	defer dc.copies.Give(d) // safe to recycle, because every write uses its own copy
 	if selector := d.Spec.Selector; selector == nil || len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		dc.events.Record(controlplane.Event{Resource: api.Deployments, Object: d, Type: corev1.EventTypeWarning,
 			Reason:  "SelectingAll",
@@ -164,8 +166,8 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 	return r.rolling(p)
 }
 
-// replicaSetsOf returns the Deployment's ReplicaSets by age: orphans that it selects are adopted, and its own that it
-// no longer selects released.
+// replicaSetsOf returns the Deployment's ReplicaSets, oldest first. It adopts matching orphans and releases ReplicaSets
+// that no longer match.
 func (dc *deploymentController) replicaSetsOf(p *sim.Proc, d *appsv1.Deployment) ([]*appsv1.ReplicaSet, error) {
 	sets := dc.rsByOwner.Get(string(d.UID))
 	for _, rs := range dc.rsByOwner.Get(orphansOf(d.Namespace)) {
@@ -191,7 +193,7 @@ func byCreation(a, b *appsv1.ReplicaSet) int {
 	return boolFirst(a.CreationTimestamp.Before(&b.CreationTimestamp))
 }
 
-// hasTemplate reports whether a ReplicaSet has the Deployment's template, but for the hash label.
+// hasTemplate reports whether rs has the Deployment's pod template, ignoring the pod-template-hash label.
 func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.ReplicaSet) bool {
 	c, ok := dc.compared[rs.UID]
 	if ok && c.owner == d.UID && c.deployment == d.Generation && c.replicaSet == rs.Generation {
@@ -207,18 +209,18 @@ func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.Rep
 	return c.equal
 }
 
-// rollout is one sync of one Deployment.
+// rollout holds the state of one sync of a Deployment.
 type rollout struct {
 	*deploymentController
-	d    *appsv1.Deployment   // status and metadata are our own, the rest is shared with the informer
-	sets []*appsv1.ReplicaSet // oldest first
-	new  *appsv1.ReplicaSet   // the one with the current template, nil: none yet
+	d    *appsv1.Deployment   // shallow copy: only the status and top-level metadata may be modified; the rest is shared with the informer cache
+	sets []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
+	new  *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
 	old  []*appsv1.ReplicaSet
 
-	upToDate bool // the new one's annotations, and the Deployment's revision
+	upToDate bool // the new ReplicaSet's annotations and the Deployment's revision are up to date
 }
 
-// all returns the old ReplicaSets and the new one.
+// allReplicaSets returns the old ReplicaSets followed by the new one.
 func (r *rollout) all() []*appsv1.ReplicaSet {
 	if r.new == nil {
 		return r.old
@@ -226,7 +228,7 @@ func (r *rollout) all() []*appsv1.ReplicaSet {
 	return append(slices.Clone(r.old), r.new)
 }
 
-// active returns those that are to have replicas.
+// activeReplicaSets returns the ReplicaSets whose spec.replicas is greater than zero.
 func active(sets []*appsv1.ReplicaSet) []*appsv1.ReplicaSet {
 	var found []*appsv1.ReplicaSet
 	for _, rs := range sets {
@@ -253,13 +255,13 @@ func availableReplicas(sets []*appsv1.ReplicaSet) (n int32) {
 
 func (r *rollout) replicas() int32 { return replicasOf(r.d.Spec.Replicas) }
 
-// fenceposts returns how many pods there may be more, and how many fewer may be available, than replicas.
+// resolveFenceposts returns the Deployment's maxSurge and maxUnavailable as absolute numbers.
 func (r *rollout) fenceposts() (surge, unavailable int32) {
 	update := r.d.Spec.Strategy.RollingUpdate
 	if r.d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return 0, 0
 	}
-	quarter := intOrPercent("25%") // pkg/apis/apps/v1/defaults.go
+	quarter := intOrPercent("25%") // the default of both limits (pkg/apis/apps/v1/defaults.go)
 	maxSurge, maxUnavailable := &quarter, &quarter
 	if update != nil {
 		if update.MaxSurge != nil {
@@ -276,7 +278,7 @@ func (r *rollout) fenceposts() (surge, unavailable int32) {
 	return surge, min(unavailable, r.replicas())
 }
 
-// checkPaused notes in the Progressing condition that the Deployment was paused or resumed.
+// checkPaused updates the Progressing condition when the Deployment is paused or resumed.
 func (r *rollout) checkPaused(p *sim.Proc) error {
 	if !r.hasProgressDeadline() {
 		return nil
@@ -299,7 +301,8 @@ func (r *rollout) checkPaused(p *sim.Proc) error {
 	return r.saveStatus(p)
 }
 
-// withOwnStatus copies a Deployment as far as the controller, or the server that gets a status, changes it.
+// shallowCopy returns a shallow copy of d with a deep copy of its status, which is all that the controller or a status
+// update modifies.
 func (dc *deploymentController) withOwnStatus(d *appsv1.Deployment) *appsv1.Deployment {
 	copied := dc.copies.Take()
 	*copied = *d
@@ -307,7 +310,7 @@ func (dc *deploymentController) withOwnStatus(d *appsv1.Deployment) *appsv1.Depl
 	return copied
 }
 
-// saveStatus writes the status of the copy and goes on with what the API answered.
+// saveStatus writes the Deployment's status and adopts the resource version of the response.
 func (r *rollout) saveStatus(p *sim.Proc) error {
 	written := r.withOwnStatus(r.d)
 	updated, err := api.UpdateStatus(p, r.client, written)
@@ -318,7 +321,7 @@ func (r *rollout) saveStatus(p *sim.Proc) error {
 	return err
 }
 
-// isScalingEvent reports whether replicas was changed since its ReplicaSets were sized.
+// isScalingEvent reports whether the Deployment's spec.replicas has changed since its ReplicaSets were last scaled.
 func (r *rollout) isScalingEvent(p *sim.Proc) (bool, error) {
 	if err := r.findSets(p, false); err != nil {
 		return false, err
@@ -331,7 +334,8 @@ func (r *rollout) isScalingEvent(p *sim.Proc) (bool, error) {
 	return false, nil
 }
 
-// syncScale resizes a Deployment without rolling it out: when it is paused or was scaled.
+// syncScale scales a Deployment without advancing its rollout. It is used when the Deployment is paused or has been
+// scaled.
 func (r *rollout) syncScale(p *sim.Proc) error {
 	if err := r.findSets(p, false); err != nil {
 		return err
@@ -347,7 +351,7 @@ func (r *rollout) syncScale(p *sim.Proc) error {
 	return r.writeStatus(p, r.calculateStatus())
 }
 
-// recordScaling tells that a ReplicaSet was resized.
+// recordScaling records a ScalingReplicaSet Event.
 func (r *rollout) recordScaling(rs *appsv1.ReplicaSet, from, to int32) {
 	direction := "down"
 	if from < to {
@@ -356,7 +360,7 @@ func (r *rollout) recordScaling(rs *appsv1.ReplicaSet, from, to int32) {
 	message := fmt.Sprintf("Scaled %s replica set %s from %d to %d", direction, rs.Name, from, to)
 	if !r.release.ScalingFromTo {
 		message = fmt.Sprintf("Scaled %s replica set %s to %d", direction, rs.Name, to)
-		if r.release.ScalingToFrom && rs.Generation > 1 { // not of one that is new
+		if r.release.ScalingToFrom && rs.Generation > 1 { // a new ReplicaSet has no previous size
 			message += fmt.Sprintf(" from %d", from)
 		}
 	}
@@ -366,5 +370,5 @@ func (r *rollout) recordScaling(rs *appsv1.ReplicaSet, from, to int32) {
 			Details: sim.Details{Count: int64(to), Of: int64(from)}}})
 }
 
-// later queues the Deployment for when its progress deadline passes.
+// requeueAfter queues the Deployment after the given delay, to check its progress deadline.
 func (r *rollout) later(after time.Duration) { r.queue.AddAfter(api.KeyOf(r.d), after) }

@@ -14,9 +14,10 @@ import (
 	"ksim/sim/api"
 )
 
-// Models pkg/controller/deployment rolling.go, recreate.go and progress.go, v1.36.
+// Models the rollout strategies and progress tracking of Deployments (pkg/controller/deployment rolling.go, recreate.go
+// and progress.go, v1.36).
 
-// Reasons of the conditions (util/deployment_util.go).
+// Reasons of Deployment conditions (util/deployment_util.go).
 const (
 	reasonTimedOut  = "ProgressDeadlineExceeded"
 	reasonPaused    = "DeploymentPaused"
@@ -24,7 +25,7 @@ const (
 	reasonAvailable = "NewReplicaSetAvailable"
 )
 
-// rolling replaces old pods by new ones within the limits of surge and unavailability.
+// rolloutRolling replaces old pods with new ones within the limits of maxSurge and maxUnavailable.
 func (r *rollout) rolling(p *sim.Proc) error {
 	if err := r.findSets(p, true); err != nil {
 		return err
@@ -57,7 +58,8 @@ func (r *rollout) reconcileNew(p *sim.Proc) (bool, error) {
 	return r.scaleSet(p, r.new, r.newReplicas(r.old, size), false)
 }
 
-// reconcileOld scales old ReplicaSets down: unhealthy replicas first, they cost no availability.
+// reconcileOld scales down the old ReplicaSets. Unhealthy replicas are removed first, because that does not reduce
+// availability.
 func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
 	old := active(r.old)
 	if len(old) == 0 {
@@ -76,11 +78,11 @@ func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
 		switch {
 		case budget <= cleaned || n == 0:
 			continue
-		case n < 0: // its status still counts pods that it was told to delete: nothing is done before it is up to date
+		case n < 0: // the status still counts pods that are being deleted; wait until it is up to date
 			return false, nil
 		}
 		if _, err := r.scaleSet(p, rs, *rs.Spec.Replicas-n, false); err != nil {
-			return false, nil // as upstream: the next sync sees to it
+			return false, nil // as upstream, leave the retry to the next sync
 		}
 		cleaned += n
 	}
@@ -91,14 +93,14 @@ func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
 		}
 		n := min(*rs.Spec.Replicas, spare-down)
 		if _, err := r.scaleSet(p, rs, *rs.Spec.Replicas-n, false); err != nil {
-			return false, nil // as upstream: the next sync sees to it
+			return false, nil // as upstream, leave the retry to the next sync
 		}
 		down += n
 	}
 	return cleaned+down > 0, nil
 }
 
-// recreate ends all old pods before it makes new ones.
+// rolloutRecreate terminates all old pods before it creates new ones.
 func (r *rollout) recreate(p *sim.Proc) error {
 	if err := r.findSets(p, false); err != nil {
 		return err
@@ -130,7 +132,8 @@ func (r *rollout) recreate(p *sim.Proc) error {
 	return r.syncRolloutStatus(p)
 }
 
-// oldPodsRunning reports whether a pod of an old ReplicaSet may still run; one that is stuck on a dead node may.
+// oldPodsRunning reports whether any pod of an old ReplicaSet may still be running, including pods that are stuck on a
+// dead node.
 func (r *rollout) oldPodsRunning() bool {
 	for _, rs := range r.old {
 		if rs.Status.Replicas > 0 {
@@ -170,7 +173,7 @@ func removeCondition(status *appsv1.DeploymentStatus, kind appsv1.DeploymentCond
 		func(c appsv1.DeploymentCondition) bool { return c.Type == kind })
 }
 
-// setCondition sets a condition; one with the same status and reason stays as it is.
+// setCondition sets a Deployment condition, unless one with the same status and reason already exists.
 func (r *rollout) setCondition(status *appsv1.DeploymentStatus, kind appsv1.DeploymentConditionType,
 	is corev1.ConditionStatus, reason, message string) {
 	c := appsv1.DeploymentCondition{Type: kind, Status: is, Reason: reason, Message: message, LastUpdateTime: r.now(),
@@ -187,7 +190,7 @@ func (r *rollout) setCondition(status *appsv1.DeploymentStatus, kind appsv1.Depl
 	status.Conditions = append(status.Conditions, c)
 }
 
-// calculateStatus sums up the ReplicaSets.
+// calculateStatus computes the Deployment's status from its ReplicaSets.
 func (r *rollout) calculateStatus() *appsv1.DeploymentStatus {
 	all := r.all()
 	status := &appsv1.DeploymentStatus{ObservedGeneration: r.d.Generation, AvailableReplicas: availableReplicas(all),
@@ -219,7 +222,8 @@ func (r *rollout) calculateStatus() *appsv1.DeploymentStatus {
 	return status
 }
 
-// syncRolloutStatus writes the status with how the rollout goes, and looks again when its deadline would pass.
+// syncRolloutStatus updates the Deployment's status with the rollout's progress. If nothing changed, it requeues the
+// Deployment for its progress deadline.
 func (r *rollout) syncRolloutStatus(p *sim.Proc) error {
 	status := r.calculateStatus()
 	if !r.hasProgressDeadline() {
@@ -243,8 +247,8 @@ func (r *rollout) syncRolloutStatus(p *sim.Proc) error {
 	return r.saveStatus(p)
 }
 
-// replicaFailure returns the condition of a ReplicaSet that could not create or delete pods, nil if there is none: the
-// new one's before the old ones'.
+// replicaFailure returns the first ReplicaFailure condition of the Deployment's ReplicaSets, checking the new one
+// first, or nil if there is none.
 func (r *rollout) replicaFailure() *appsv1.ReplicaSetCondition {
 	all := r.all()
 	if r.new != nil {
@@ -324,7 +328,7 @@ func (r *rollout) requeueStuck(status *appsv1.DeploymentStatus) {
 	r.later(left + time.Second)
 }
 
-// writeStatus writes a status that differs.
+// writeStatus writes the Deployment's status if it has changed.
 func (r *rollout) writeStatus(p *sim.Proc, status *appsv1.DeploymentStatus) error {
 	if equalStatus(&r.d.Status, status) {
 		return nil

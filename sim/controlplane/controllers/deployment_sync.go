@@ -18,10 +18,10 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models pkg/controller/deployment/sync.go and util/deployment_util.go, v1.36: revisions, the new ReplicaSet, scaling,
-// cleaning up.
+// Models the Deployment controller's management of ReplicaSets (pkg/controller/deployment/sync.go and
+// util/deployment_util.go, v1.36): revisions, creating the new ReplicaSet, scaling and cleanup.
 
-// The annotations of util/deployment_util.go.
+// Annotations that the Deployment controller sets (util/deployment_util.go).
 const (
 	revisionAnnotation        = "deployment.kubernetes.io/revision"
 	revisionHistoryAnnotation = "deployment.kubernetes.io/revision-history"
@@ -29,13 +29,15 @@ const (
 	maxReplicasAnnotation     = "deployment.kubernetes.io/max-replicas"
 )
 
-// notCopied are annotations of a Deployment that its ReplicaSets do not get (util annotationsToSkip).
+// annotationsToSkip lists the Deployment annotations that are not copied to its ReplicaSets, as in
+// util/deployment_util.go.
 var notCopied = [...]string{corev1.LastAppliedConfigAnnotation, revisionAnnotation, revisionHistoryAnnotation,
 	desiredReplicasAnnotation, maxReplicasAnnotation, "deprecated.deployment.rollback.to"}
 
 func intOrPercent(text string) intstr.IntOrString { return intstr.Parse(text) }
 
-// scaled returns a number, or that percentage of total rounded up or down.
+// scaledValue resolves an integer or a percentage of total, rounding up or down. It returns 0 if value is nil or
+// invalid.
 func scaled(value *intstr.IntOrString, total int32, roundUp bool) int32 {
 	if value == nil {
 		return 0
@@ -67,8 +69,8 @@ func revisionOf(obj api.Object) int64 {
 	return n
 }
 
-// findSets sorts the ReplicaSets into the new one and the old ones, brings the revision up to date, and makes the new
-// one if it is wanted. Once that was found to be up to date, another look in the same sync finds nothing else.
+// findSets splits the ReplicaSets into the new one and the old ones and updates the revision. If create is true, it
+// creates a missing new ReplicaSet. Once the new ReplicaSet is up to date, further calls in the same sync do nothing.
 func (r *rollout) findSets(p *sim.Proc, create bool) error {
 	if r.upToDate {
 		return nil
@@ -76,7 +78,7 @@ func (r *rollout) findSets(p *sim.Proc, create bool) error {
 	r.new, r.old = nil, nil
 	for _, rs := range r.sets {
 		if r.new == nil && r.hasTemplate(r.d, rs) {
-			r.new = rs // the oldest: in rare cases there is more than one
+			r.new = rs // choose the oldest; in rare cases several match
 		} else {
 			r.old = append(r.old, rs)
 		}
@@ -95,7 +97,7 @@ func (r *rollout) findSets(p *sim.Proc, create bool) error {
 	return nil
 }
 
-// refreshNew brings the new ReplicaSet's annotations and the Deployment's revision up to date.
+// refreshNew updates the new ReplicaSet's annotations and the Deployment's revision.
 func (r *rollout) refreshNew(p *sim.Proc, revision int64) error {
 	rs := r.draftOf(r.new)
 	changed := r.annotate(rs, revision, true)
@@ -121,7 +123,8 @@ func (r *rollout) refreshNew(p *sim.Proc, revision int64) error {
 	return nil
 }
 
-// draftOf is withOwnAnnotations for a look at what would change: the copy holds until the next draft, or wait.
+// draftOf is like withOwnAnnotations but returns a reused scratch copy, for checking whether a write is needed. The
+// copy is valid only until the next call or until the process blocks.
 func (dc *deploymentController) draftOf(rs *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	annotations := dc.draft.Annotations
 	if annotations == nil {
@@ -134,14 +137,14 @@ func (dc *deploymentController) draftOf(rs *appsv1.ReplicaSet) *appsv1.ReplicaSe
 	return &dc.draft
 }
 
-// withOwnAnnotations copies a ReplicaSet so that its annotations and the fields of its spec can be set.
+// withOwnAnnotations returns a shallow copy of rs whose annotations and top-level spec fields can be modified.
 func withOwnAnnotations(rs *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	copied := *rs
 	copied.Annotations = maps.Clone(rs.Annotations)
 	return &copied
 }
 
-// replaceSet makes an updated ReplicaSet the one that the rest of the sync sees.
+// replaceSet replaces the rollout's copy of a ReplicaSet with its updated version for the rest of the sync.
 func (r *rollout) replaceSet(updated *appsv1.ReplicaSet) {
 	for _, list := range [][]*appsv1.ReplicaSet{r.sets, r.old} {
 		for i := range list {
@@ -155,15 +158,15 @@ func (r *rollout) replaceSet(updated *appsv1.ReplicaSet) {
 	}
 }
 
-// saveWhole writes status and annotations: UpdateStatus of a Deployment also takes its metadata
-// (pkg/registry/apps/deployment).
+// saveStatusAndAnnotations writes the Deployment's status and annotations. A status update of a Deployment also applies
+// its metadata (pkg/registry/apps/deployment).
 func (r *rollout) saveWhole(p *sim.Proc) error { return r.saveStatus(p) }
 
 func (r *rollout) setRevision(revision string) bool {
 	if r.d.Annotations[revisionAnnotation] == revision {
 		return false
 	}
-	annotations := maps.Clone(r.d.Annotations) // they are also others'
+	annotations := maps.Clone(r.d.Annotations) // the map is shared with the informer's cache
 	if annotations == nil {
 		annotations = map[string]string{}
 	}
@@ -172,13 +175,13 @@ func (r *rollout) setRevision(revision string) bool {
 	return true
 }
 
-// annotate copies the Deployment's annotations to a ReplicaSet and sets its revision; it reports whether anything
+// annotate copies the Deployment's annotations to a ReplicaSet and sets its revision. It reports whether anything
 // changed.
 func (r *rollout) annotate(rs *appsv1.ReplicaSet, revision int64, exists bool) (changed bool) {
 	if rs.Annotations == nil {
 		rs.Annotations = map[string]string{}
 	}
-	for key, value := range r.d.Annotations { // any order: fills a map
+	for key, value := range r.d.Annotations { // any order: entries are copied into another map
 		if old, has := rs.Annotations[key]; !slices.Contains(notCopied[:], key) && (!has || old != value) {
 			rs.Annotations[key] = value
 			changed = true
@@ -204,13 +207,13 @@ func (r *rollout) annotate(rs *appsv1.ReplicaSet, revision int64, exists bool) (
 	return changed
 }
 
-// annotateReplicas notes what the ReplicaSet was sized for.
+// annotateReplicas sets the desired-replicas and max-replicas annotations of rs and reports whether they changed.
 func (r *rollout) annotateReplicas(rs *appsv1.ReplicaSet) (changed bool) {
 	surge, _ := r.fenceposts()
 	if rs.Annotations == nil {
 		rs.Annotations = map[string]string{}
 	}
-	for key, value := range map[string]int32{ // any order: fills a map
+	for key, value := range map[string]int32{ // any order: each annotation is set independently
 		desiredReplicasAnnotation: r.replicas(), maxReplicasAnnotation: r.replicas() + surge} {
 		if text := strconv.Itoa(int(value)); rs.Annotations[key] != text {
 			rs.Annotations[key], changed = text, true
@@ -219,7 +222,7 @@ func (r *rollout) annotateReplicas(rs *appsv1.ReplicaSet) (changed bool) {
 	return changed
 }
 
-// createNew makes the ReplicaSet of the current template.
+// createNew creates the ReplicaSet for the Deployment's current template.
 func (r *rollout) createNew(p *sim.Proc, revision int64) error {
 	hash := api.ComputeHash(&r.d.Spec.Template, r.d.Status.CollisionCount)
 	template := *r.d.Spec.Template.DeepCopy()
@@ -244,7 +247,7 @@ func (r *rollout) createNew(p *sim.Proc, revision int64) error {
 		message := fmt.Sprintf("Failed to create new replica set %q: %v", rs.Name, err)
 		if r.hasProgressDeadline() {
 			r.setCondition(&r.d.Status, appsv1.DeploymentProgressing, corev1.ConditionFalse, "ReplicaSetCreateError", message)
-			_ = r.saveStatus(p) // the error of the creation counts
+			_ = r.saveStatus(p) // best effort: the creation error is the one to return
 		}
 		r.events.Record(controlplane.Event{Resource: api.Deployments, Object: r.d, Type: corev1.EventTypeWarning,
 			Reason: "ReplicaSetCreateError", Message: message})
@@ -268,8 +271,8 @@ func (r *rollout) createNew(p *sim.Proc, revision int64) error {
 	return nil
 }
 
-// collided handles that the name is taken: by our own ReplicaSet that the cache did not show yet, or by a hash
-// collision.
+// handleNameCollision handles an AlreadyExists error for the new ReplicaSet. Either the Deployment's own ReplicaSet was
+// not yet in the cache, or the template hash collided.
 func (r *rollout) collided(p *sim.Proc, name string, failure error) error {
 	rs, ok := r.replicaSets.Named(r.d.Namespace, name)
 	if !ok {
@@ -284,7 +287,7 @@ func (r *rollout) collided(p *sim.Proc, name string, failure error) error {
 		count += *r.d.Status.CollisionCount
 	}
 	r.d.Status.CollisionCount = &count
-	_ = r.saveStatus(p) // tried again with the next sync
+	_ = r.saveStatus(p) // best effort: the next sync retries
 	return failure
 }
 
@@ -297,7 +300,7 @@ func withLabel(set map[string]string, hash string) map[string]string {
 	return with
 }
 
-// newReplicas returns how many replicas the new ReplicaSet, which has current, may have beside the old ones.
+// newReplicas returns how many replicas the new ReplicaSet may have, given its current size and the old ReplicaSets.
 func (r *rollout) newReplicas(old []*appsv1.ReplicaSet, current int32) int32 {
 	if r.d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return r.replicas()
@@ -310,7 +313,7 @@ func (r *rollout) newReplicas(old []*appsv1.ReplicaSet, current int32) int32 {
 	return current + min(room, r.replicas()-current)
 }
 
-// scaleSet resizes a ReplicaSet; it reports whether the size changed.
+// scaleSet scales a ReplicaSet to size and reports whether its size changed.
 func (r *rollout) scaleSet(p *sim.Proc, rs *appsv1.ReplicaSet, size int32, force bool) (bool, error) {
 	from := replicasOf(rs.Spec.Replicas)
 	if !force && from == size {
@@ -336,7 +339,7 @@ func (r *rollout) scaleSet(p *sim.Proc, rs *appsv1.ReplicaSet, size int32, force
 	return from != size, nil
 }
 
-// scale brings the ReplicaSets to a changed number of replicas, in proportion when several are active.
+// scale adjusts the ReplicaSets to the Deployment's replica count, proportionally if several are active.
 func (r *rollout) scale(p *sim.Proc) error {
 	if one := r.activeOrLatest(); one != nil {
 		_, err := r.scaleSet(p, one, r.replicas(), false)
@@ -367,8 +370,8 @@ func (r *rollout) scale(p *sim.Proc) error {
 	return nil
 }
 
-// proportions distributes toAdd replicas (negative: takes away) over ReplicaSets, which it sorts: the largest first;
-// what is left over by rounding goes to the first.
+// proportionalSizes distributes toAdd replicas (or removes them, if negative) over sets and returns the new sizes. It
+// sorts sets largest first and gives any rounding remainder to the first.
 func (r *rollout) proportions(sets []*appsv1.ReplicaSet, toAdd int32) []int32 {
 	slices.SortStableFunc(sets, func(a, b *appsv1.ReplicaSet) int {
 		if x, y := *a.Spec.Replicas, *b.Spec.Replicas; x != y {
@@ -400,7 +403,7 @@ func (r *rollout) proportions(sets []*appsv1.ReplicaSet, toAdd int32) []int32 {
 	return sizes
 }
 
-// fraction is by how much a ReplicaSet would grow if all grew alike.
+// proportionalShare returns how many replicas rs gains if all ReplicaSets are scaled by the same factor.
 func (r *rollout) fraction(rs *appsv1.ReplicaSet) int32 {
 	size := *rs.Spec.Replicas
 	if r.replicas() == 0 {
@@ -415,10 +418,11 @@ func (r *rollout) fraction(rs *appsv1.ReplicaSet) int32 {
 		}
 	}
 	wanted := int64(size) * int64(r.replicas()+surge)
-	return int32((2*wanted+int64(before))/(2*int64(before))) - size // rounded half up
+	return int32((2*wanted+int64(before))/(2*int64(before))) - size // round half up
 }
 
-// activeOrLatest returns the only active ReplicaSet, or the latest when none is; nil when there are several.
+// activeOrLatest returns the only active ReplicaSet, or the latest one if none is active. It returns nil if several are
+// active.
 func (r *rollout) activeOrLatest() *appsv1.ReplicaSet {
 	switch sets := active(r.all()); len(sets) {
 	case 0:
@@ -432,7 +436,7 @@ func (r *rollout) activeOrLatest() *appsv1.ReplicaSet {
 	return nil
 }
 
-// saturated reports whether the new ReplicaSet has all replicas, available.
+// isSaturated reports whether the new ReplicaSet has all the desired replicas and all of them are available.
 func (r *rollout) saturated() bool {
 	if r.new == nil {
 		return false
@@ -444,7 +448,7 @@ func (r *rollout) saturated() bool {
 
 // cleanup deletes old ReplicaSets beyond the history limit.
 func (r *rollout) cleanup(p *sim.Proc) error {
-	limit := int32(10) // pkg/apis/apps/v1/defaults.go
+	limit := int32(10) // the default revisionHistoryLimit (pkg/apis/apps/v1/defaults.go)
 	if r.d.Spec.RevisionHistoryLimit != nil {
 		limit = *r.d.Spec.RevisionHistoryLimit
 	}

@@ -20,19 +20,19 @@ import (
 )
 
 // Models kube-controller-manager's disruption controller (pkg/controller/disruption, v1.36): the status of
-// PodDisruptionBudgets, conditions DisruptionTarget that nothing followed. Leaves out: scale subresources of custom
+// PodDisruptionBudgets, and resetting stale DisruptionTarget conditions. Leaves out: scale subresources of custom
 // resources.
 
 const (
-	// disruptionTimeout is how long an eviction that the API server allowed may take until the pod is seen to be deleted
-	// (pkg/controller/disruption DeletionTimeout).
+	// disruptionTimeout is how long the controller waits to see a pod's deletion after the API server allowed its
+	// eviction (pkg/controller/disruption DeletionTimeout).
 	disruptionTimeout = 2 * time.Minute
-	// staleDisruption is after how long the condition DisruptionTarget of a pod that was not deleted becomes False
-	// (pkg/controller/disruption stalePodDisruptionTimeout).
+	// stalePodDisruptionTimeout is how long a pod that is not being deleted keeps its DisruptionTarget condition before
+	// it is set to False (pkg/controller/disruption).
 	staleDisruption = 2 * time.Minute
 )
 
-// disruptionController is the controller.
+// disruptionController maintains the status of PodDisruptionBudgets.
 type disruptionController struct {
 	*manager
 	budgets *controlplane.Informer[*policyv1.PodDisruptionBudget]
@@ -41,7 +41,7 @@ type disruptionController struct {
 	rcs     *controlplane.Informer[*corev1.ReplicationController]
 	byNS    *controlplane.Index[*corev1.Pod]
 	queue   *controlplane.WorkQueue[api.Key]
-	stale   *controlplane.WorkQueue[api.Key] // pods
+	stale   *controlplane.WorkQueue[api.Key] // pods whose DisruptionTarget condition may become stale
 	events  *controlplane.Recorder
 }
 
@@ -83,7 +83,8 @@ func (dc *disruptionController) run() {
 	}, dc.pods, dc.budgets, dc.replicaSets, dc.sets, dc.deploys, dc.rcs)
 }
 
-// podChanged queues the budget that a pod is in; of several the first, as upstream: the others are not kept up to date.
+// podChanged queues the PDB that selects pod. As upstream, if several match, only the first is queued and the others
+// are not updated.
 func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 	var first *policyv1.PodDisruptionBudget
 	for i := range dc.budgets.Len() {
@@ -107,7 +108,7 @@ func (dc *disruptionController) record(obj api.Object, kind, reason, message str
 		Message: message, Trace: sim.Event{Level: sim.Detail}})
 }
 
-// budgetSelects is selects, but an empty selector selects all (policy/v1).
+// pdbSelects is like selects, except that an empty selector matches all pods (policy/v1).
 func budgetSelects(selector *metav1.LabelSelector, pod *corev1.Pod) bool {
 	if selector != nil && len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		return true
@@ -124,7 +125,7 @@ func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
 	if err == nil || api.IsConflict(err) {
 		return err
 	}
-	// While nobody knows how many pods there should be, none may go (failSafe).
+	// If the expected number of pods is unknown, allow no disruptions (failSafe).
 	copied := budget.DeepCopy()
 	copied.Status.DisruptionsAllowed = 0
 	setAllowed(copied, metav1.Condition{Status: metav1.ConditionFalse, Reason: policyv1.SyncFailedReason,
@@ -173,7 +174,7 @@ func (dc *disruptionController) trySync(p *sim.Proc, budget *policyv1.PodDisrupt
 	return nil
 }
 
-// updateStatus writes a budget's status, with how many disruptions it allows, if it differs.
+// updateStatus computes disruptionsAllowed and writes the PDB's status if it has changed.
 func (dc *disruptionController) updateStatus(p *sim.Proc, budget *policyv1.PodDisruptionBudget,
 	status policyv1.PodDisruptionBudgetStatus) error {
 	status.DisruptionsAllowed = max(status.CurrentHealthy-status.DesiredHealthy, 0)
@@ -197,7 +198,7 @@ func (dc *disruptionController) updateStatus(p *sim.Proc, budget *policyv1.PodDi
 	return err
 }
 
-// saysWhetherAllowed reports whether the condition DisruptionAllowed is what the status' numbers make it
+// pdbConditionsUpToDate reports whether the DisruptionAllowed condition is consistent with the rest of the status
 // (component-helpers apps/poddisruptionbudget ConditionsAreUpToDate).
 func saysWhetherAllowed(status *policyv1.PodDisruptionBudgetStatus) bool {
 	c := meta.FindStatusCondition(status.Conditions, policyv1.DisruptionAllowedCondition)
@@ -210,7 +211,8 @@ func saysWhetherAllowed(status *policyv1.PodDisruptionBudgetStatus) bool {
 	return c.Status == metav1.ConditionFalse && c.Reason == policyv1.InsufficientPodsReason
 }
 
-// expectedPods returns how many pods there should be and how many must be healthy, and how many nobody controls.
+// expectedPods returns the expected number of pods for a PDB, how many of them must be healthy, and how many have no
+// controller.
 func (dc *disruptionController) expectedPods(budget *policyv1.PodDisruptionBudget,
 	pods []*corev1.Pod) (expected, desired int32, unmanaged int, err error) {
 	spec := &budget.Spec
@@ -227,10 +229,11 @@ func (dc *disruptionController) expectedPods(budget *policyv1.PodDisruptionBudge
 	return expected, scaled(spec.MinAvailable, expected, true), unmanaged, err
 }
 
-// expectedScale sums up the replicas that the pods' controllers want; a ReplicaSet's Deployment counts in its place.
+// expectedScale sums the desired replicas of the pods' controllers. For a ReplicaSet that belongs to a Deployment, the
+// Deployment's count is used.
 func (dc *disruptionController) expectedScale(pods []*corev1.Pod) (total int32, unmanaged int, err error) {
-	scales := map[string]int32{} // by the UID of what has a scale
-	asked := map[string]bool{}   // by the UID of what controls a pod
+	scales := map[string]int32{} // desired replicas, by UID of the scalable owner
+	asked := map[string]bool{}   // UIDs of the pod controllers already visited
 	for _, pod := range pods {
 		ref := controllerOf(pod)
 		if ref == nil {
@@ -250,13 +253,13 @@ func (dc *disruptionController) expectedScale(pods []*corev1.Pod) (total int32, 
 		}
 		scales[uid] = scale
 	}
-	for _, scale := range scales { // any order: a sum
+	for _, scale := range scales { // any order: the values are only summed
 		total += scale
 	}
 	return total, unmanaged, nil
 }
 
-// scaleOf finds how many replicas the controller of a pod wants, and whose number that is.
+// scaleOf returns the UID and desired replica count of the workload that controls pod.
 func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerReference) (string, int32, error) {
 	none := fmt.Errorf("found no controllers for pod %q", pod.Name)
 	switch ref.Kind {
@@ -272,7 +275,7 @@ func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerRefere
 		if d, ok := dc.deploys.Named(pod.Namespace, owner.Name); ok && d.UID == owner.UID {
 			return string(d.UID), replicasOf(d.Spec.Replicas), nil
 		}
-		return string(rs.UID), replicasOf(rs.Spec.Replicas), nil // by its scale subresource
+		return string(rs.UID), replicasOf(rs.Spec.Replicas), nil // the Deployment is gone, so use the ReplicaSet's scale subresource
 	case "StatefulSet":
 		if set, ok := dc.sets.Named(pod.Namespace, ref.Name); ok && set.UID == ref.UID {
 			return string(set.UID), replicasOf(set.Spec.Replicas), nil
@@ -290,7 +293,7 @@ func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerRefere
 	return "", 0, none
 }
 
-// disruptedPods returns the evictions under way, and when the first of them counts as failed.
+// disruptedPods returns the evictions that are still in progress, and the time until the first of them times out.
 func (dc *disruptionController) disruptedPods(budget *policyv1.PodDisruptionBudget,
 	pods []*corev1.Pod) (map[string]metav1.Time, time.Duration) {
 	if len(budget.Status.DisruptedPods) == 0 {
@@ -318,7 +321,8 @@ func (dc *disruptionController) disruptedPods(budget *policyv1.PodDisruptionBudg
 	return left, recheck
 }
 
-// setAllowedCondition sets DisruptionAllowed (component-helpers apps/poddisruptionbudget).
+// setAllowedCondition sets the DisruptionAllowed condition from status.disruptionsAllowed (component-helpers
+// apps/poddisruptionbudget).
 func (dc *disruptionController) setAllowedCondition(budget *policyv1.PodDisruptionBudget) {
 	c := metav1.Condition{Status: metav1.ConditionFalse, Reason: policyv1.InsufficientPodsReason,
 		ObservedGeneration: budget.Status.ObservedGeneration, LastTransitionTime: dc.now()}
@@ -328,7 +332,8 @@ func (dc *disruptionController) setAllowedCondition(budget *policyv1.PodDisrupti
 	setAllowed(budget, c)
 }
 
-// setAllowed makes c the condition DisruptionAllowed; its time changes with its status.
+// setDisruptionAllowed stores c as the PDB's DisruptionAllowed condition. The transition time changes only if the
+// status does.
 func setAllowed(budget *policyv1.PodDisruptionBudget, c metav1.Condition) {
 	c.Type = policyv1.DisruptionAllowedCondition
 	for _, old := range budget.Status.Conditions {
@@ -340,14 +345,15 @@ func setAllowed(budget *policyv1.PodDisruptionBudget, c metav1.Condition) {
 		func(old metav1.Condition) bool { return old.Type == c.Type }), c)
 }
 
-// noteStale queues a pod that was marked as disrupted, for when it should have been deleted.
+// enqueueStaleCheck queues a pod with a DisruptionTarget condition for the time when the condition becomes stale.
 func (dc *disruptionController) noteStale(pod *corev1.Pod) {
 	if wait, marked := dc.untilStale(pod); marked {
 		dc.stale.AddAfter(api.KeyOf(pod), wait)
 	}
 }
 
-// untilStale returns how long a pod may still be marked as disrupted without being deleted; marked: it is.
+// untilStale returns the time until the pod's DisruptionTarget condition becomes stale. marked is false if the pod has
+// no such condition to reset.
 func (dc *disruptionController) untilStale(pod *corev1.Pod) (wait time.Duration, marked bool) {
 	if pod.DeletionTimestamp != nil || isTerminal(pod) || !dc.release.DisruptionTargetPodState {
 		return 0, false
@@ -359,7 +365,7 @@ func (dc *disruptionController) untilStale(pod *corev1.Pod) (wait time.Duration,
 	return max(c.LastTransitionTime.Add(staleDisruption).Sub(dc.process.Machine().Clock().Now()), 0), true
 }
 
-// syncStale says of a pod that was not deleted after all that it is not disrupted.
+// syncStale sets DisruptionTarget to False on a pod that was marked for disruption but never deleted.
 func (dc *disruptionController) syncStale(p *sim.Proc, key api.Key) error {
 	pod, ok := dc.pods.Get(key)
 	if !ok {

@@ -15,7 +15,7 @@ import (
 	"ksim/sim/api"
 )
 
-// addBudget makes four ready pods web-1 to web-4 and a budget that wants three of them healthy.
+// addPDB creates four ready pods, web-1 to web-4, and a PDB with minAvailable 3.
 func (b *bench) addBudget(status policyv1.PodDisruptionBudgetStatus) {
 	labels := map[string]string{"app": "web"}
 	for i := range 4 {
@@ -29,16 +29,16 @@ func (b *bench) addBudget(status policyv1.PodDisruptionBudgetStatus) {
 		Selector: &metav1.LabelSelector{MatchLabels: labels}}, Status: status})
 }
 
-// budget returns how many pods a budget counts as healthy, and how many may go.
+// pdbCounts returns the currentHealthy and disruptionsAllowed counts of the named PDB.
 func (b *bench) budget(name string) [2]int32 {
 	status := b.server.Get(api.PodDisruptionBudgets, "default", name).(*policyv1.PodDisruptionBudget).Status
 	return [2]int32{status.CurrentHealthy, status.DisruptionsAllowed}
 }
 
-// A pod that ends slowly answers requests for a while, and its condition Ready stays True. The budget does not count on
-// it, or the next eviction would be allowed while one pod fewer is left than it wants.
+// A slowly terminating pod keeps serving for a while and stays Ready. The PDB must not count it as healthy, or the next
+// eviction would leave too few pods.
 func TestABudgetCountsOnNoPodThatIsOnItsWayOut(t *testing.T) {
-	for name, change := range map[string]func(*corev1.Pod){ // any order: independent
+	for name, change := range map[string]func(*corev1.Pod){ // any order: the cases are independent
 		"deleted": func(pod *corev1.Pod) { pod.DeletionTimestamp = &metav1.Time{Time: time.Unix(1<<31, 0)} },
 		"not ready": func(pod *corev1.Pod) {
 			setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionFalse})
@@ -58,8 +58,8 @@ func TestABudgetCountsOnNoPodThatIsOnItsWayOut(t *testing.T) {
 	}
 }
 
-// The API server notes an eviction in the budget's status and then deletes the pod. Where that second write failed, the
-// pod stays; after two minutes (DeletionTimeout) it counts again, and the budget allows the next eviction.
+// The API server records an eviction in the PDB's status and then deletes the pod. If the deletion fails, the pod
+// counts as healthy again after two minutes (DeletionTimeout), and the PDB allows another eviction.
 func TestAnEvictionThatCameToNothingCountsForTwoMinutes(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	b.addNodes(1)
@@ -72,11 +72,11 @@ func TestAnEvictionThatCameToNothingCountsForTwoMinutes(t *testing.T) {
 	require.Equal(t, [2]int32{4, 1}, b.budget("web"))
 }
 
-// Percentages are of the replicas that are wanted, not of the pods that are left, and are rounded up.
+// PDB percentages refer to the desired replicas, not to the remaining pods, and are rounded up.
 func TestPercentagesOfABudgetAreOfTheWantedReplicas(t *testing.T) {
 	for _, spec := range []policyv1.PodDisruptionBudgetSpec{
-		{MinAvailable: &intstr.IntOrString{Type: intstr.String, StrVal: "50%"}},   // 4 of 7 must be healthy,
-		{MaxUnavailable: &intstr.IntOrString{Type: intstr.String, StrVal: "30%"}}, // 3 may be missing
+		{MinAvailable: &intstr.IntOrString{Type: intstr.String, StrVal: "50%"}},   // 4 of 7 pods must be healthy
+		{MaxUnavailable: &intstr.IntOrString{Type: intstr.String, StrVal: "30%"}}, // 3 of 7 pods may be unavailable
 	} {
 		b := newBench(t, 1, "v1.36")
 		b.runNewPods(b.addNodes(1)...)
@@ -101,7 +101,7 @@ func TestPercentagesOfABudgetAreOfTheWantedReplicas(t *testing.T) {
 	}
 }
 
-// Nobody knows how many replicas a controller wants that is not there. Until somebody does, no pod may go.
+// If a pod's controller does not exist, the desired replica count is unknown and the PDB allows no disruptions.
 func TestABudgetThatCannotBeCountedAllowsNothing(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	b.addNodes(1)

@@ -1,14 +1,15 @@
 // Package controllers models kube-controller-manager: node lifecycle and taint eviction, the workload controllers,
-// garbage collection, namespaces, pod garbage collection, endpoints of Services, PodDisruptionBudgets. One file per
-// controller, named and built as upstream's, so that both can be read side by side.
+// garbage collection, namespaces, pod garbage collection, Service endpoints, PodDisruptionBudgets, volumes, resource
+// quotas and certificate signing. Each controller is named and structured like its upstream counterpart, so that the
+// two can be read side by side.
 //
-// It leaves out controllers of which no failure story depends: HPA, quotas, certificates, node IPAM, service accounts'
-// tokens, cloud providers.
+// It leaves out controllers that no failure scenario depends on, such as those of cloud providers. The controller
+// registry lists the ones that are modeled.
 //
-// What always holds: controllers run only in the process that holds the lock; they know the cluster only by their
-// informers and by what the API answers; a write on an outdated object fails and is tried again.
+// Invariants: controllers run only in the process that holds the leader election lock; they see the cluster only
+// through their informers and API responses; a write based on a stale object fails and is retried.
 //
-// It is driven by informers' handlers, which queue keys, and by workers, which sync them.
+// The controllers are driven by informer handlers, which queue keys, and by workers, which sync them.
 //
 // Start reading at Main, then nodelifecycle.go.
 package controllers

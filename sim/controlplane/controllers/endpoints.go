@@ -18,13 +18,13 @@ import (
 	"ksim/sim/controlplane/controllers/endpointslice"
 )
 
-// Models kube-controller-manager's Endpoints controller (pkg/controller/endpoint, v1.36, K@1.20, K@1.31): one object
-// for each Service with a selector, deleted with it.
+// Models kube-controller-manager's Endpoints controller (pkg/controller/endpoint, v1.36, K@1.20, K@1.31): each Service
+// with a selector gets an Endpoints object, which is deleted with the Service.
 
-// managedEndpoints is the label by which the controller knows what it made (pkg/controller/endpoint LabelManagedBy).
+// endpointsManagedByLabel marks the Endpoints that this controller manages (pkg/controller/endpoint LabelManagedBy).
 const managedEndpoints = "endpoints.kubernetes.io/managed-by"
 
-// endpointsController is the controller.
+// endpointsController maintains the Endpoints of Services that have a selector.
 type endpointsController struct {
 	*manager
 	*servicePods
@@ -34,10 +34,10 @@ type endpointsController struct {
 	versions  map[api.Key]endpointsVersions
 }
 
-// endpointsVersions are resourceVersions of an Endpoints object.
+// endpointsVersions tracks the resource versions of an Endpoints object.
 type endpointsVersions struct {
-	replaced string // an informer that has it is behind
-	right    string // says what the pods were at the last sync
+	replaced string // version overwritten by the last write; a cache that still has it is stale
+	right    string // version that matched the pods at the last sync
 }
 
 func newEndpointsController(m *manager, sp *servicePods) *endpointsController {
@@ -53,7 +53,7 @@ func newEndpointsController(m *manager, sp *servicePods) *endpointsController {
 func (c *endpointsController) run() {
 	c.whenSynced("endpoint", func(*sim.Proc) {
 		c.queue.RunRetrying("endpoint", int(c.options.ConcurrentEndpointSyncs), endpointRetries, c.sync)
-		for i := range c.endpoints.Len() { // some may have lost their Service meanwhile
+		for i := range c.endpoints.Len() { // find Endpoints whose Service was deleted while the controller was not running
 			if e := c.endpoints.At(i); !isLock(e) {
 				c.queue.Add(api.KeyOf(e))
 			}
@@ -61,7 +61,7 @@ func (c *endpointsController) run() {
 	}, c.services, c.endpoints, c.pods)
 }
 
-// isLock reports whether an Endpoints object is a leader's lock (tools/leaderelection/resourcelock).
+// isLock reports whether e is a leader election lock (tools/leaderelection/resourcelock).
 func isLock(e *corev1.Endpoints) bool {
 	_, is := e.Annotations[controlplane.LeaderAnnotation]
 	return is
@@ -89,7 +89,7 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 			current.ResourceVersion, key)
 	}
 	pods, trigger := c.take(c.queue, service)
-	_, over := current.Annotations[corev1.EndpointsOverCapacity] // they do not say all
+	_, over := current.Annotations[corev1.EndpointsOverCapacity] // truncated Endpoints cannot be updated incrementally
 	var subsets []corev1.EndpointSubset
 	amended := false
 	if pods.Changed != nil && !over && current.ResourceVersion == c.versions[key].right {
@@ -117,7 +117,7 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 	return c.write(p, service, next, exists)
 }
 
-// labels returns what labels the Endpoints of a Service have.
+// labels returns the labels for the Endpoints of service.
 func (c *endpointsController) labels(service *corev1.Service) map[string]string {
 	labels := ownAnnotations(service.Labels)
 	delete(labels, corev1.IsHeadlessService)
@@ -137,7 +137,8 @@ func sameButHeadless(a, b map[string]string) bool {
 	return maps.Equal(a, b)
 }
 
-// sameSubsets compares what two lists of subsets say, in the order in which the controller writes them.
+// sameSubsets reports whether two lists of subsets are equal. Both must be in the order in which the controller writes
+// them.
 func sameSubsets(a, b []corev1.EndpointSubset) bool {
 	same := func(x, y corev1.EndpointAddress) bool {
 		return x.IP == y.IP && x.Hostname == y.Hostname && ptr.Equal(x.NodeName, y.NodeName) &&
@@ -151,7 +152,7 @@ func sameSubsets(a, b []corev1.EndpointSubset) bool {
 	})
 }
 
-// write makes or replaces the Endpoints of a Service.
+// write creates or updates the Endpoints of a Service.
 func (c *endpointsController) write(p *sim.Proc, service *corev1.Service, next *corev1.Endpoints, exists bool) error {
 	key := api.KeyOf(next)
 	before := next.ResourceVersion
@@ -165,7 +166,7 @@ func (c *endpointsController) write(p *sim.Proc, service *corev1.Service, next *
 	written, err := send(p, c.client, next)
 	if err == nil {
 		c.versions[key] = endpointsVersions{right: written.ResourceVersion}
-		if exists && written.ResourceVersion != before { // it may have been as it is, where it is truncated
+		if exists && written.ResourceVersion != before { // an update of truncated Endpoints may be a no-op
 			c.versions[key] = endpointsVersions{replaced: before, right: written.ResourceVersion}
 		}
 		c.queue.done(service)

@@ -21,7 +21,7 @@ func (b *bench) addService(name string, selector map[string]string) *corev1.Serv
 			Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(80)}}}}).(*corev1.Service)
 }
 
-// addServed makes a ready pod with an address, which Services for app=web select.
+// addBackendPod creates a ready pod with an IP address and the label app=web.
 func (b *bench) addServed(i int) {
 	pod := b.addPod(fmt.Sprint("web-", i), "n1").DeepCopy()
 	pod.Labels = map[string]string{"app": "web"}
@@ -38,8 +38,8 @@ func (b *bench) slicesOf(service string) (found []*discoveryv1.EndpointSlice) {
 	return found
 }
 
-// What others do to a slice is repaired a second later; Endpoints go with their Service, slices are left to the garbage
-// collector.
+// An external change to an EndpointSlice is reverted after one second. Deleting a Service deletes its Endpoints; its
+// slices are left to the garbage collector.
 func TestEndpointsFollowTheirService(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	b.addNodes(1)
@@ -66,7 +66,8 @@ func TestEndpointsFollowTheirService(t *testing.T) {
 	require.Nil(t, b.server.Get(api.Endpoints, "default", "web"))
 }
 
-// Endpoints that people write for a Service without a selector become a slice, from v1.19 on, and go with them.
+// Since v1.19, manually created Endpoints of a Service without a selector are mirrored to an EndpointSlice, which is
+// deleted with them.
 func TestHandMadeEndpointsAreMirrored(t *testing.T) {
 	for _, version := range []string{"v1.18", "v1.19"} {
 		b := newBench(t, 1, version)

@@ -17,25 +17,29 @@ import (
 	"ksim/sim/controlplane/controllers/endpointslice"
 )
 
-// Models kube-controller-manager's EndpointSlice controller (pkg/controller/endpointslice, v1.36): slices follow
-// Services and their pods, changes by others are reverted, and nothing is written while the cache is behind. Leaves
-// out: the cache for topology hints.
+// Models kube-controller-manager's EndpointSlice controller (pkg/controller/endpointslice, v1.36): slices track
+// Services and their pods, changes by other clients are reverted, and nothing is written while the cache is stale.
+// Leaves out: the cache for topology hints.
 
 const (
-	// pkg/controller/endpointslice defaultSyncBackOff and maxSyncBackOff.
+	// Initial and maximum retry delay of an EndpointSlice sync (pkg/controller/endpointslice defaultSyncBackOff and
+	// maxSyncBackOff).
 	sliceBackoff    = time.Second
 	sliceBackoffMax = 1000 * time.Second
-	// pkg/controller/endpointslice endpointSliceChangeMinSyncDelay.
+	// sliceChangeDelay is the minimum delay before syncing a Service whose slice was changed by another client
+	// (pkg/controller/endpointslice endpointSliceChangeMinSyncDelay).
 	sliceChangeDelay = time.Second
-	// maxRetries of pkg/controller/endpointslice, endpointslicemirroring and endpoint.
+	// endpointRetries is how many times a failed sync of a Service is retried (maxRetries in
+	// pkg/controller/endpointslice, endpointslicemirroring and endpoint).
 	endpointRetries = 15
-	// pkg/controller/endpointslice ControllerName.
+	// sliceControllerName is the managed-by label value of the controller's slices (pkg/controller/endpointslice
+	// ControllerName).
 	sliceManager = "endpointslice-controller.k8s.io"
 )
 
 var errStaleSlices = errors.New("EndpointSlice informer cache is out of date")
 
-// endpointSliceController is the controller.
+// endpointSliceController maintains the EndpointSlices of Services that have a selector.
 type endpointSliceController struct {
 	*manager
 	*servicePods
@@ -69,7 +73,7 @@ func (c *endpointSliceController) run() {
 
 func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 	service, ok := c.services.Get(key)
-	if !ok { // its slices are the garbage collector's
+	if !ok { // the garbage collector deletes the Service's slices
 		delete(c.queue.states, key)
 		c.slices.tracker.DeleteService(key)
 		return nil
@@ -82,7 +86,7 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	pods, trigger := c.take(c.queue, service)
-	if pods.Changed != nil && !c.slices.tracker.Wrote(existing) { // somebody else has changed them
+	if pods.Changed != nil && !c.slices.tracker.Wrote(existing) { // another client changed the slices, so recompute them from all pods
 		pods = endpointslice.Pods{List: c.podsOf(service)}
 	}
 	cause := c.kernel.Cause()
@@ -94,7 +98,7 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 		}
 	}
 	if service.DeletionTimestamp != nil {
-		change.Create = nil // the garbage collector would meet them
+		change.Create = nil // creating slices now would race with the garbage collector
 	}
 	if err = c.slices.write(p, "Service "+key.String(), change); err == nil {
 		err = skipped
@@ -110,7 +114,7 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 	return nil
 }
 
-// ownSlices are the slices that one controller manages.
+// managedSlices caches and writes the EndpointSlices that one controller manages.
 type ownSlices struct {
 	*manager
 	name      string
@@ -119,7 +123,8 @@ type ownSlices struct {
 	tracker   *endpointslice.Tracker
 }
 
-// newOwnSlices has changed called with the Service of each slice that others have changed or deleted.
+// newManagedSlices returns the slices managed by the named controller. When another client modifies or deletes one,
+// changed is called with the key of its Service.
 func newOwnSlices(m *manager, name string, changed func(service api.Key)) *ownSlices {
 	own := &ownSlices{manager: m, name: name, tracker: endpointslice.NewTracker(),
 		informer: informerFor[*discoveryv1.EndpointSlice](m, api.EndpointSlices)}
@@ -161,8 +166,8 @@ func (own *ownSlices) manages(s *discoveryv1.EndpointSlice) bool {
 	return s.Labels[discoveryv1.LabelManagedBy] == own.name
 }
 
-// of returns a Service's slices by name, without those that are being deleted. An error: the informer is behind what
-// was written.
+// forService returns a Service's slices, sorted by name and excluding those being deleted. It returns an error if the
+// cache has not yet seen the controller's own writes.
 func (own *ownSlices) of(service api.Key) ([]*discoveryv1.EndpointSlice, error) {
 	list := slices.DeleteFunc(own.byService.Get(service.String()), func(s *discoveryv1.EndpointSlice) bool {
 		return s.DeletionTimestamp != nil
@@ -174,7 +179,7 @@ func (own *ownSlices) of(service api.Key) ([]*discoveryv1.EndpointSlice, error) 
 	return list, nil
 }
 
-// write makes a change, one write after the other, until one fails. owner is named in errors.
+// write applies change one request at a time and stops at the first error. owner is used in error messages.
 func (own *ownSlices) write(p *sim.Proc, owner string, change endpointslice.Change) error {
 	cause := own.kernel.Cause()
 	for _, slice := range change.Create {

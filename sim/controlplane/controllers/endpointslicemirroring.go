@@ -13,15 +13,16 @@ import (
 )
 
 // Models kube-controller-manager's EndpointSliceMirroring controller (pkg/controller/endpointslicemirroring, v1.36):
-// manually created Endpoints of Services without a selector become slices, which kube-proxy reads.
+// manually created Endpoints of Services without a selector are mirrored to EndpointSlices, which kube-proxy reads.
 
 const (
-	// pkg/controller/endpointslicemirroring maxSyncBackOff and ControllerName.
+	// Maximum retry delay and name of the mirroring controller (pkg/controller/endpointslicemirroring maxSyncBackOff and
+	// ControllerName).
 	mirroringBackoffMax = 100 * sliceBackoff
 	mirroringManager    = "endpointslicemirroring-controller.k8s.io"
 )
 
-// endpointSliceMirroring is the controller.
+// endpointSliceMirroring is the controller that mirrors user-managed Endpoints to EndpointSlices.
 type endpointSliceMirroring struct {
 	*manager
 	services  *controlplane.Informer[*corev1.Service]
@@ -74,7 +75,7 @@ func (c *endpointSliceMirroring) endpointsChanged(old, e *corev1.Endpoints) {
 	}
 }
 
-// isMirrored reports whether Endpoints are to become slices, unless the controller of their Service does that.
+// shouldMirror reports whether e is eligible for mirroring. It does not check whether the Service has a selector.
 func isMirrored(e *corev1.Endpoints) bool {
 	return e.Labels[discoveryv1.LabelSkipMirror] != "true" && !isLock(e)
 }

@@ -13,16 +13,16 @@ import (
 )
 
 // Models kube-controller-manager's ephemeral volume controller (pkg/controller/volume/ephemeral/controller.go, v1.36):
-// a volume with a claim template gets a claim that belongs to the pod and is deleted with it.
+// a volume with a claim template gets a claim that is owned by the pod and deleted with it.
 
 const (
-	// ephemeralVolumesFrom is the release whose gate GenericEphemeralVolume is on first.
+	// ephemeralVolumesMinor is the first minor release that enables the GenericEphemeralVolume feature gate by default.
 	ephemeralVolumesFrom = 21
-	// ephemeralVolumeSyncs is how many pods are worked on at a time (--concurrent-ephemeralvolume-syncs).
+	// ephemeralVolumeSyncs is the number of pods synced concurrently (--concurrent-ephemeralvolume-syncs).
 	ephemeralVolumeSyncs = 5
 )
 
-// ephemeralVolumes is the controller.
+// ephemeralVolumeController creates the PersistentVolumeClaims of generic ephemeral volumes.
 type ephemeralVolumes struct {
 	*manager
 	claims *controlplane.Informer[*corev1.PersistentVolumeClaim]
@@ -37,7 +37,7 @@ func newEphemeralVolumes(m *manager) *ephemeralVolumes {
 		events: m.recorder("ephemeral_volume")}
 	m.pods.Handle(controlplane.Handler[*corev1.Pod]{OnAdd: c.enqueue})
 	c.claims.Handle(controlplane.Handler[*corev1.PersistentVolumeClaim]{
-		OnDelete: func(claim *corev1.PersistentVolumeClaim, _ bool) { // the pod still needs it: it is made again
+		OnDelete: func(claim *corev1.PersistentVolumeClaim, _ bool) { // recreate a deleted claim if its pod still needs it
 			owner := controllerOf(claim)
 			if owner == nil || owner.Kind != "Pod" {
 				return
@@ -56,7 +56,7 @@ func (c *ephemeralVolumes) run() {
 	}, c.pods, c.claims)
 }
 
-// enqueue queues a pod that has volumes with claims of their own and is not being deleted.
+// enqueue queues pod if it has ephemeral volumes and is not being deleted.
 func (c *ephemeralVolumes) enqueue(pod *corev1.Pod) {
 	for i := range pod.Spec.Volumes {
 		if pod.Spec.Volumes[i].Ephemeral != nil && pod.DeletionTimestamp == nil {
@@ -88,7 +88,8 @@ func (c *ephemeralVolumes) sync(p *sim.Proc, key api.Key) error {
 	return nil
 }
 
-// createClaim makes the claim of a volume, unless it is there. One of that name that is not the pod's is an error.
+// createClaim creates the claim for an ephemeral volume if it does not exist. It returns an error if a claim with that
+// name is not owned by the pod.
 func (c *ephemeralVolumes) createClaim(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
 	name, _ := api.ClaimName(pod, v)
 	if claim, exists := c.claims.Named(pod.Namespace, name); exists {

@@ -5,17 +5,17 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// FlagSet returns the flags of kube-controller-manager in a release, for whoever checks values before a run.
+// FlagSet returns the kube-controller-manager flags of a release, for validating flag values before a run.
 func FlagSet(release *api.Release) *controlplane.Flags {
-	own := *release // feature gates change it
+	own := *release // copy the release, because feature gates modify it
 	return newOptions(&own).flags(&own)
 }
 
 // EvictsByTimeout reports whether a controller manager with these arguments deletes the pods of a lost node after
-// --pod-eviction-timeout. If not, it evicts them by taints, after their tolerationSeconds. Invalid arguments are
-// skipped.
+// --pod-eviction-timeout. Otherwise it uses taint-based eviction, which honors tolerationSeconds. Invalid arguments are
+// ignored.
 func EvictsByTimeout(release *api.Release, argv []string) bool {
-	own := *release // feature gates change it
+	own := *release // copy the release, because feature gates modify it
 	options := newOptions(&own)
 	flags := options.flags(&own)
 	for _, arg := range argv {

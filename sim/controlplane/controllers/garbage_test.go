@@ -16,7 +16,8 @@ import (
 	"ksim/sim/api"
 )
 
-// A pod of a deleted node: not found missing at once, 40 s of quarantine, a loop each 20 s.
+// A pod on a deleted node is removed after 40s to 80s: up to 20s to detect the missing node, a 40s quarantine, and up
+// to 20s until the next collection.
 func TestPodGCDeletesOrphansAfterTheQuarantine(t *testing.T) {
 	for seed := range uint64(5) {
 		b := newBench(t, seed, "v1.36")
@@ -55,7 +56,7 @@ func TestOutOfServiceTaintForcesTerminatingPodsOut(t *testing.T) {
 	assert.Nil(t, b.pod("bare"))
 }
 
-// While the node is Ready its kubelet ends the pods: the taint alone takes none out of its hands.
+// While a node is Ready, its kubelet terminates the pods. The out-of-service taint alone does not force-delete them.
 func TestOutOfServiceTaintOfAReadyNodeForcesNothing(t *testing.T) {
 	b := newBench(t, 6, "v1.36")
 	b.addNodes(2)
@@ -70,7 +71,7 @@ func TestOutOfServiceTaintOfAReadyNodeForcesNothing(t *testing.T) {
 	assert.NotNil(t, b.pod("bare").DeletionTimestamp, "it does not tolerate the taint")
 }
 
-// Of the pods that have ended the newest are kept, as many as --terminated-pod-gc-threshold says.
+// The pod garbage collector keeps the newest terminated pods, up to --terminated-pod-gc-threshold.
 func TestOldPodsThatHaveEndedAreDeletedAboveAThreshold(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	b.options.TerminatedPodGCThreshold = 2
@@ -87,7 +88,7 @@ func TestOldPodsThatHaveEndedAreDeletedAboveAThreshold(t *testing.T) {
 	assert.Equal(t, "a b runs", podNames(b.pods()))
 }
 
-// A deleted Deployment takes its ReplicaSets and their pods along; a deleted node its lease, at once.
+// Deleting a Deployment promptly deletes its ReplicaSets and their pods. Deleting a Node deletes its Lease.
 func TestDependentsFollowTheirOwners(t *testing.T) {
 	b := newBench(t, 7, "v1.36")
 	nodes := b.addNodes(3)
@@ -104,11 +105,11 @@ func TestDependentsFollowTheirOwners(t *testing.T) {
 	b.at(25 * time.Second)
 	assert.Empty(t, b.server.List(api.ReplicaSets))
 	assert.Nil(t, b.server.Get(api.Leases, "kube-node-lease", "owned"))
-	stuck := b.pods() // the one on the dead node waits for PodGC
+	stuck := b.pods() // the pod on the dead node remains until PodGC deletes it
 	require.LessOrEqual(t, len(stuck), 1)
 }
 
-// --cascade=orphan leaves the pods; foreground deletion keeps the owner until they are gone.
+// --cascade=orphan leaves the pods running. Foreground deletion keeps the owner until its pods are gone.
 func TestOrphanAndForegroundDeletion(t *testing.T) {
 	b := newBench(t, 8, "v1.36")
 	nodes := b.addNodes(3)
@@ -119,7 +120,7 @@ func TestOrphanAndForegroundDeletion(t *testing.T) {
 	b.at(20 * time.Second)
 	client := b.server.Client(b.kernel.Root())
 	b.kernel.Root().Go("kubectl", func(p *sim.Proc) {
-		for name, policy := range map[string]metav1.DeletionPropagation{ // any order: independent objects
+		for name, policy := range map[string]metav1.DeletionPropagation{ // any order: the two ReplicaSets are independent
 			"orphaning": metav1.DeletePropagationOrphan, "foreground": metav1.DeletePropagationForeground} {
 			err := api.DeleteObject[*appsv1.ReplicaSet](p, client, api.Key{Namespace: "default", Name: name},
 				api.DeleteOptions{PropagationPolicy: &policy})

@@ -15,10 +15,10 @@ import (
 )
 
 // Models kube-controller-manager's garbage collector (pkg/controller/garbagecollector/garbagecollector.go, v1.36):
-// background, foreground and orphaning deletion of whatever the API serves, absent owners. Leaves out: that it keeps
-// only the metadata of objects.
+// background, foreground and orphan deletion for every resource that the API serves, and objects whose owners do not
+// exist. Leaves out: caching only the metadata of objects.
 
-// garbageCollector is the controller.
+// garbageCollector deletes objects whose owners no longer exist.
 type garbageCollector struct {
 	*manager
 	graph
@@ -28,7 +28,8 @@ type garbageCollector struct {
 	toOrphan *controlplane.WorkQueue[types.UID]
 }
 
-// newGarbageCollector comes after all other controllers, whose informers it shares.
+// newGarbageCollector must be called after the controllers with typed informers have been created, because it shares
+// those informers.
 func newGarbageCollector(m *manager) *garbageCollector {
 	gc := &garbageCollector{manager: m, recorder: m.recorder("garbage-collector-controller"),
 		toDelete: controlplane.NewWorkQueue[types.UID](m.scope, controlplane.DefaultRateLimits()),
@@ -47,7 +48,7 @@ func (gc *garbageCollector) run() {
 	}, gc.monitors.builtin...)
 }
 
-// fetch reads the present state of an item; nil when it is gone or another object has its name.
+// fetch gets an object from the API server. It returns nil if the object does not exist or has a different UID.
 func (gc *garbageCollector) fetch(p *sim.Proc, resource *api.Resource, key api.Key, uid types.UID) (api.Object, error) {
 	answer, err := gc.client.Do(p, &api.Request{Verb: api.Get, Resource: resource, Namespace: key.Namespace,
 		Name: key.Name})
@@ -63,7 +64,7 @@ func (gc *garbageCollector) fetch(p *sim.Proc, resource *api.Resource, key api.K
 	return answer.Object, nil
 }
 
-// attemptToDelete deletes an item whose owners are all gone (attemptToDeleteItem).
+// attemptToDelete deletes an object if all its owners are gone (attemptToDeleteItem).
 func (gc *garbageCollector) attemptToDelete(p *sim.Proc, uid types.UID) error {
 	item := gc.items[uid]
 	if item == nil || item.deleting && !item.deletingDependents {
@@ -92,8 +93,8 @@ func (gc *garbageCollector) attemptToDelete(p *sim.Proc, uid types.UID) error {
 	return gc.deleteUnlessOwned(p, item, latest, owners)
 }
 
-// lookUp asks whether an owner exists that no informer has shown. It is asked again until one does, or until it is
-// known to be absent: an informer may miss an object that is there for a short time.
+// verifyVirtualOwner checks whether an owner that no informer has reported exists. The check is retried until an
+// informer reports the owner or it is found to be absent, because informers can miss short-lived objects.
 func (gc *garbageCollector) lookUp(p *sim.Proc, item *gcItem) error {
 	resource, key, err := gc.locate(item.reference.kind, item.reference.key)
 	if err != nil {
@@ -114,8 +115,8 @@ func (gc *garbageCollector) lookUp(p *sim.Proc, item *gcItem) error {
 	return nil
 }
 
-// locate returns the resource of an owner's kind, and the key under which a dependent's reference looks for it: a
-// namespaced owner is in the namespace of its dependent. The error is upstream's restMappingError: the kind may be
+// locate returns the resource for an owner's kind and the key under which to look the owner up. A namespaced owner is
+// in its dependent's namespace. For an unknown kind it returns upstream's restMappingError, since the kind may be
 // discovered later.
 func (gc *garbageCollector) locate(gvk schema.GroupVersionKind, key api.Key) (*api.Resource, api.Key, error) {
 	mapping := gc.release.Mapping(gvk)
@@ -131,11 +132,11 @@ func (gc *garbageCollector) locate(gvk schema.GroupVersionKind, key api.Key) (*a
 	return mapping.Resource, key, nil
 }
 
-// ownersOf is what an item's references lead to (classifyReferences).
+// classifiedOwners is the result of resolving an object's owner references (classifyReferences).
 type ownersOf struct {
-	solid   []metav1.OwnerReference // exist, and stay
-	waiting bool                    // one waits for the deletion of its dependents
-	invalid bool                    // one cannot be an owner of such an item
+	solid   []metav1.OwnerReference // owners that exist and are not in foreground deletion
+	waiting bool                    // some owner is waiting for its dependents to be deleted
+	invalid bool                    // a cluster-scoped object refers to a namespaced owner
 }
 
 func (gc *garbageCollector) classify(p *sim.Proc, item *gcItem, refs []metav1.OwnerReference) (ownersOf, error) {
@@ -210,8 +211,8 @@ func (gc *garbageCollector) deleteUnlessOwned(p *sim.Proc, item *gcItem, latest 
 	return err
 }
 
-// breakCircle has an item block none of its owners when one of its dependents waits for its own: they might wait for
-// each other.
+// breakCycle clears blockOwnerDeletion on item's owner references if one of its dependents is itself in foreground
+// deletion. Otherwise a reference cycle could deadlock.
 func (gc *garbageCollector) breakCircle(p *sim.Proc, item *gcItem, latest api.Object) error {
 	if !slices.ContainsFunc(item.dependents, func(d *gcItem) bool { return d.deletingDependents }) {
 		return nil
@@ -225,7 +226,7 @@ func (gc *garbageCollector) breakCircle(p *sim.Proc, item *gcItem, latest api.Ob
 	return gc.update(p, item.resource, copied)
 }
 
-// processDeletingDependents lets an owner in foreground deletion go when no dependent that blocks it is left.
+// processDeletingDependents removes the foregroundDeletion finalizer from an owner once it has no blocking dependents.
 func (gc *garbageCollector) processDeletingDependents(p *sim.Proc, item *gcItem, latest api.Object) error {
 	blocked := false
 	for _, d := range item.dependents {
@@ -243,7 +244,7 @@ func (gc *garbageCollector) processDeletingDependents(p *sim.Proc, item *gcItem,
 	return gc.removeFinalizer(p, item, latest, metav1.FinalizerDeleteDependents)
 }
 
-// attemptToOrphan takes an owner off its dependents and then lets it go.
+// attemptToOrphan removes the references to an owner from its dependents, then removes the owner's orphan finalizer.
 func (gc *garbageCollector) attemptToOrphan(p *sim.Proc, uid types.UID) error {
 	item := gc.items[uid]
 	if item == nil {
@@ -293,7 +294,8 @@ func (gc *garbageCollector) update(p *sim.Proc, resource *api.Resource, obj api.
 	return err
 }
 
-// reportInvalidNamespace says of an item that an owner is not in its namespace (reportInvalidNamespaceOwnerRef).
+// reportInvalidNamespace records an Event saying that an owner of item is not in item's namespace
+// (reportInvalidNamespaceOwnerRef).
 func (gc *garbageCollector) reportInvalidNamespace(item *gcItem, ref metav1.OwnerReference) {
 	about := item.resource.New()
 	about.SetNamespace(item.key.Namespace)

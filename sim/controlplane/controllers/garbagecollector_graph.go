@@ -12,10 +12,11 @@ import (
 )
 
 // Models the garbage collector's graph of owners (pkg/controller/garbagecollector/graph_builder.go, v1.36): an owner is
-// known by its UID, and a reference is good only if its kind, its name and its namespace lead there, too. Leaves out:
-// owners that several dependents describe in different ways while nobody has seen them.
+// identified by its UID, and a reference is valid only if its kind, name and namespace also match. Leaves out:
+// conflicting references to an owner that has not been observed.
 
-// reference is what a dependent says of an owner. A namespaced owner is in the dependent's namespace.
+// ownerIdentity identifies an owner as a dependent's owner reference describes it. A namespaced owner is in the
+// dependent's namespace.
 type reference struct {
 	kind schema.GroupVersionKind
 	key  api.Key
@@ -27,30 +28,30 @@ func referenceOf(ref metav1.OwnerReference, namespace string) reference {
 		ref.UID}
 }
 
-// gcItem is an object in the graph of owners. A virtual one is only known as somebody's owner.
+// gcItem is a node in the ownership graph. A virtual item is known only from another object's owner reference.
 type gcItem struct {
-	resource           *api.Resource // nil: virtual
+	resource           *api.Resource // nil for a virtual item
 	key                api.Key
 	uid                types.UID
-	reference          reference // of a virtual one: the first that led to it
+	reference          reference // for a virtual item, the first owner reference that named it
 	owners             []metav1.OwnerReference
-	dependents         []*gcItem // in the order in which they appeared
+	dependents         []*gcItem // objects that this item owns, in the order they were observed
 	virtual            bool
-	deleting           bool // has a deletionTimestamp
-	deletingDependents bool // foreground: waits for its dependents
-	foreground         bool // had the finalizer for that when it was last seen
+	deleting           bool // the object has a deletionTimestamp
+	deletingDependents bool // the object is in foreground deletion, waiting for its dependents
+	foreground         bool // the object had the foregroundDeletion finalizer when last observed
 }
 
-// graph is who owns whom.
+// ownerGraph is the garbage collector's graph of owners and dependents.
 type graph struct {
 	gc    *garbageCollector
 	items map[types.UID]*gcItem
-	gone  map[reference]sim.EventID // owners that do not exist (absentOwnerCache), with what made them vanish
+	gone  map[reference]sim.EventID // owners known not to exist (absentOwnerCache), with the trace event that removed them
 }
 
-// changed takes an update of an object into the graph, if it concerns owners or deletion.
+// handleUpdate applies an object update to the graph if it affects ownership or deletion.
 func (g *graph) changed(resource *api.Resource, old, obj api.Object) {
-	if old.GetUID() != obj.GetUID() { // made again under its name while there was no watch
+	if old.GetUID() != obj.GetUID() { // recreated with the same name while the watch was down
 		g.vanish(old.GetUID())
 	} else if obj.GetDeletionTimestamp() == nil && sameOwners(old.GetOwnerReferences(), obj.GetOwnerReferences()) {
 		return
@@ -64,12 +65,12 @@ func sameOwners(a, b []metav1.OwnerReference) bool {
 	})
 }
 
-// blocks reports whether a dependent keeps its owner from ending in foreground deletion.
+// blocksOwnerDeletion reports whether ref makes the owner's foreground deletion wait for the dependent.
 func blocks(ref metav1.OwnerReference) bool {
 	return ref.BlockOwnerDeletion != nil && *ref.BlockOwnerDeletion
 }
 
-// observe takes an object's present state into the graph (GraphBuilder.processGraphChanges).
+// observe updates the graph with an object's current state (GraphBuilder.processGraphChanges).
 func (g *graph) observe(resource *api.Resource, obj api.Object) {
 	item := g.items[obj.GetUID()]
 	if item == nil {
@@ -117,7 +118,7 @@ func findOwner(owners []metav1.OwnerReference, uid types.UID) *metav1.OwnerRefer
 	return nil
 }
 
-// setOwners links an item with its owners. An owner that is not known is looked up: it may not exist.
+// setOwners links item to its owners. An unknown owner is added as a virtual item and queued to check that it exists.
 func (g *graph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 	before := item.owners
 	item.owners = owners
@@ -155,8 +156,8 @@ func (g *graph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 	}
 }
 
-// verify has an item looked at whose reference does not lead to the owner that has the UID: it goes, if nothing else
-// owns it.
+// verifyOwnerRef queues item for deletion if its reference has the owner's UID but a different kind, name or namespace.
+// The item survives only if it has another owner.
 func (g *graph) verify(item, owner *gcItem) {
 	ref := findOwner(item.owners, owner.uid)
 	if ref == nil {
@@ -177,14 +178,15 @@ func (g *graph) unlink(owner, item *gcItem) {
 	}
 }
 
-// absent takes a virtual owner out of the graph that turned out not to exist.
+// removeIfVirtual removes a virtual owner that turned out not to exist.
 func (g *graph) absent(item *gcItem) {
 	if item.virtual {
 		g.vanish(item.uid)
 	}
 }
 
-// vanish takes an object out of the graph: its dependents may have to follow, owners that waited for it go on.
+// removeItem removes an object from the graph. It queues the object's dependents for deletion and requeues any owners
+// that were waiting for it.
 func (g *graph) vanish(uid types.UID) {
 	item := g.items[uid]
 	if item == nil {

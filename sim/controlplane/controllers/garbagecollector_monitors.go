@@ -12,23 +12,23 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models how the garbage collector learns what the API serves (GetDeletableResources and Sync in
+// Models how the garbage collector discovers API resources (GetDeletableResources and Sync in
 // pkg/controller/garbagecollector/garbagecollector.go, v1.36): every kind that can be listed, watched and deleted has
-// an informer, except Events. New kinds are looked for every 30 s. Of these looks only those are done that can find
-// something: after a CustomResourceDefinition has changed.
+// an informer, except Events. Discovery runs every 30s, but ksim skips it unless a CustomResourceDefinition has
+// changed.
 
-// discoveryPeriod is how often new kinds are looked for (cmd/kube-controller-manager/app/core.go
-// newGarbageCollectorController).
+// discoveryPeriod is the interval at which the garbage collector discovers new resources
+// (cmd/kube-controller-manager/app/core.go newGarbageCollectorController).
 const discoveryPeriod = 30 * time.Second
 
-// monitors are the informers that tell the graph of changes.
+// gcMonitors holds the informers that feed the garbage collector's ownership graph.
 type monitors struct {
 	gc          *garbageCollector
 	builtin     []controlplane.Syncer
-	definitions *controlplane.Informer[api.Object] // of custom resources; nil: the release has none
-	custom      []customMonitor                    // in the order in which their kinds were found
-	served      []*api.Resource                    // custom ones, when it was last looked
-	since       sim.Time                           // of the first look
+	definitions *controlplane.Informer[api.Object] // CustomResourceDefinitions; nil if the release has none
+	custom      []customMonitor                    // monitors of custom resources, in discovery order
+	served      []*api.Resource                    // custom resources found by the last discovery
+	since       sim.Time                           // time of the first discovery
 	look        sim.Timer
 }
 
@@ -37,17 +37,17 @@ type customMonitor struct {
 	informer *controlplane.Informer[api.Object]
 }
 
-// informer is one of any type, as a monitor needs it.
+// untypedInformer is the part of an informer that a garbage collector monitor needs, independent of object type.
 type informer interface {
 	controlplane.Syncer
 	HandleAny(controlplane.Handler[api.Object])
 }
 
-// begin has the graph told of all built-in resources of the release.
+// watchBuiltins connects the graph to informers for all built-in resources of the release.
 func (m *monitors) begin(gc *garbageCollector) {
 	m.gc = gc
 	for _, resource := range gc.release.Resources() {
-		if resource == api.Events { // DefaultIgnoredResources in graph_builder.go
+		if resource == api.Events { // Events are ignored (DefaultIgnoredResources in graph_builder.go)
 			continue
 		}
 		shared, ok := gc.shared.byType[resource].(informer)
@@ -72,7 +72,8 @@ func (m *monitors) watch(resource *api.Resource, inf informer) {
 	inf.HandleAny(handler)
 }
 
-// discover looks which custom resources there are, from now on whenever a definition has changed.
+// discover finds the current custom resources, and schedules another discovery whenever a CustomResourceDefinition
+// changes.
 func (m *monitors) discover() {
 	if m.definitions == nil {
 		return
@@ -90,7 +91,7 @@ func (m *monitors) discover() {
 		OnDelete: func(api.Object, bool) { later() }})
 }
 
-// sync starts an informer for each new custom resource, and ends those of resources that are gone (resyncMonitors).
+// sync starts an informer for each new custom resource and stops the informers of removed ones (resyncMonitors).
 func (m *monitors) sync() {
 	m.served = nil
 	kept := m.custom[:0:0]
@@ -120,7 +121,7 @@ func (m *monitors) sync() {
 	m.custom = kept
 }
 
-// ofDefinitions returns the informers of custom resources.
+// customInformers returns the informers of custom resources.
 func (m *monitors) ofDefinitions() []controlplane.Syncer {
 	var all []controlplane.Syncer
 	for _, c := range m.custom {

@@ -9,19 +9,19 @@ import (
 	"ksim/sim/api"
 )
 
-// featureGates is --feature-gates (component-base featuregate/feature_gate.go, v0.36). Those that are listed for the
-// release have an effect; Ignored names the others.
+// featureGates is the value of --feature-gates (component-base featuregate/feature_gate.go, v0.36). Only the gates
+// modeled for the release take effect; Ignored returns the others.
 type featureGates struct {
 	values  map[string]*bool
 	ignored []string
 }
 
-// newFeatureGates points the gates of a release at the facts that they change.
+// newFeatureGates binds the modeled gates of a release to the Release fields that they control.
 func newFeatureGates(release *api.Release) *featureGates {
 	g := &featureGates{values: map[string]*bool{}}
 	for _, gate := range [...]struct {
 		name        string
-		first, last int // minors in which it can be set, pkg/features/kube_features.go
+		first, last int // range of minor releases in which the gate can be set (pkg/features/kube_features.go)
 		fact        *bool
 	}{
 		{"TaintBasedEvictions", 11, 17, &release.TaintBasedEvictions},
@@ -40,7 +40,7 @@ func newFeatureGates(release *api.Release) *featureGates {
 func (g *featureGates) String() string { return "" }
 func (g *featureGates) Type() string   { return "mapStringBool" }
 
-// Set reads Name=true,Other=false.
+// Set parses a list such as "Name=true,Other=false".
 func (g *featureGates) Set(text string) error {
 	for _, pair := range strings.Split(text, ",") {
 		name, value, ok := strings.Cut(strings.TrimSpace(pair), "=")
@@ -63,5 +63,5 @@ func (g *featureGates) Set(text string) error {
 	return nil
 }
 
-// Ignored returns the gates that were set and have no effect.
+// Ignored returns the gates that were set but have no effect.
 func (g *featureGates) Ignored() []string { return g.ignored }

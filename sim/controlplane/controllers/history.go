@@ -20,16 +20,17 @@ import (
 // Models the ControllerRevisions of DaemonSets and StatefulSets (pkg/controller/history, daemon/update.go,
 // statefulset/stateful_set_control.go, v1.36). Leaves out: hash collisions.
 
-// revisionHistory keeps a ControllerRevision for each template that a DaemonSet or StatefulSet had.
+// revisionHistory keeps a ControllerRevision for each pod template that a DaemonSet or StatefulSet has had.
 type revisionHistory struct {
 	*manager
 	revisions *controlplane.Informer[*appsv1.ControllerRevision]
 	byOwner   *controlplane.Index[*appsv1.ControllerRevision]
 	known     map[types.UID]knownRevision
-	templates map[types.UID]*corev1.PodTemplateSpec // of revisions, by their UID
+	templates map[types.UID]*corev1.PodTemplateSpec // decoded pod templates, by ControllerRevision UID
 }
 
-// knownRevision is what was found for an owner's generation: hashing a template is slow.
+// cachedRevision is the revision computed for one generation of an owner. It is cached because hashing a template is
+// slow.
 type knownRevision struct {
 	generation int64
 	name, hash string
@@ -46,7 +47,7 @@ func newRevisionHistory(m *manager) *revisionHistory {
 	return h
 }
 
-// of returns the revisions of an owner, oldest first. Orphans that it selects are adopted.
+// revisionsOf returns the ControllerRevisions of owner, oldest first. It adopts matching orphans.
 func (h *revisionHistory) of(p *sim.Proc, owner api.Object,
 	selector *metav1.LabelSelector) ([]*appsv1.ControllerRevision, error) {
 	found := h.byOwner.Get(string(owner.GetUID()))
@@ -68,8 +69,8 @@ func (h *revisionHistory) of(p *sim.Proc, owner api.Object,
 	return found, nil
 }
 
-// daemonSetRevision returns the hash of a DaemonSet's template, after making sure that its revision exists and is the
-// newest.
+// daemonSetRevision returns the hash of a DaemonSet's template, after ensuring that its ControllerRevision exists and
+// is the newest.
 func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (string, error) {
 	k, ok := h.known[ds.UID]
 	if !ok || k.generation != ds.Generation {
@@ -89,8 +90,8 @@ func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (
 	return k.hash, err
 }
 
-// statefulSetRevisions returns all revisions of a StatefulSet, the one that its status calls current, and that of its
-// template, after making sure that it exists and is the newest.
+// statefulSetRevisions returns all revisions of a StatefulSet, its current revision according to the status, and the
+// update revision for its template. It ensures that the update revision exists and is the newest.
 func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.StatefulSet) (all []*appsv1.ControllerRevision,
 	current, update *appsv1.ControllerRevision, err error) {
 	k, ok := h.known[set.UID]
@@ -99,7 +100,7 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 		if err != nil {
 			return nil, nil, nil, fmt.Errorf("revision of %s: %w", api.KeyOf(set), err)
 		}
-		collisions := int32(0) // it counts also where the status does not say it
+		collisions := int32(0) // the collision count is hashed even if the status omits it
 		if set.Status.CollisionCount != nil {
 			collisions = *set.Status.CollisionCount
 		}
@@ -122,7 +123,7 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 	return all, current, update, nil
 }
 
-// ensure makes the revision that is known for an owner its newest one, creating it if there is none.
+// ensure makes the cached revision of owner its newest ControllerRevision, creating it if necessary.
 func (h *revisionHistory) ensure(p *sim.Proc, owner api.Object, template *corev1.PodTemplateSpec,
 	revisions []*appsv1.ControllerRevision) (*appsv1.ControllerRevision, error) {
 	k, newest := h.known[owner.GetUID()], int64(0)
@@ -136,18 +137,18 @@ func (h *revisionHistory) ensure(p *sim.Proc, owner api.Object, template *corev1
 	switch {
 	case found != nil && found.Revision == newest:
 		return found, nil
-	case found != nil: // a template of old times has come back
+	case found != nil: // rolled back to an earlier template
 		copied := found.DeepCopy()
 		copied.Revision = newest + 1
 		return api.UpdateObject(p, h.client, copied)
 	}
 	labels := map[string]string{appsv1.ControllerRevisionHashLabelKey: k.hash}
-	for key, value := range template.Labels { // any order: fills a map
+	for key, value := range template.Labels { // any order: entries are copied into another map
 		labels[key] = value
 	}
 	created, err := api.CreateObject(p, h.client, &appsv1.ControllerRevision{
 		ObjectMeta: metav1.ObjectMeta{Namespace: owner.GetNamespace(), Name: k.name, Labels: labels,
-			Annotations:     owner.GetAnnotations(), // the cause of the change among them
+			Annotations:     owner.GetAnnotations(), // includes the change-cause annotation
 			OwnerReferences: []metav1.OwnerReference{*ownerReference(owner)}},
 		Data: runtime.RawExtension{Raw: k.data}, Revision: newest + 1})
 	if !api.IsAlreadyExists(err) {
@@ -160,7 +161,7 @@ func (h *revisionHistory) ensure(p *sim.Proc, owner api.Object, template *corev1
 	return nil, err
 }
 
-// template returns the pod template that a revision holds.
+// template returns the pod template stored in a ControllerRevision.
 func (h *revisionHistory) template(r *appsv1.ControllerRevision) (*corev1.PodTemplateSpec, error) {
 	if t := h.templates[r.UID]; t != nil {
 		return t, nil
@@ -177,10 +178,10 @@ func (h *revisionHistory) template(r *appsv1.ControllerRevision) (*corev1.PodTem
 	return &data.Spec.Template, nil
 }
 
-// truncate deletes the oldest of those revisions beyond the limit, but none that is in use.
+// truncate deletes the oldest revisions in excess of limit, skipping those for which live returns true.
 func (h *revisionHistory) truncate(p *sim.Proc, revisions []*appsv1.ControllerRevision, limit *int32,
 	live func(*appsv1.ControllerRevision) bool) error {
-	excess := len(revisions) - 10 // pkg/apis/apps/v1/defaults.go
+	excess := len(revisions) - 10 // the default revisionHistoryLimit (pkg/apis/apps/v1/defaults.go)
 	if limit != nil {
 		excess = len(revisions) - int(*limit)
 	}

@@ -20,11 +20,11 @@ import (
 )
 
 // Models kube-controller-manager's HorizontalPodAutoscaler controller (pkg/controller/podautoscaler/horizontal.go,
-// v1.36): every 15 s it compares metrics with their targets and sets the replicas of a workload. Leaves out: custom and
-// external metrics, which fail as they do without an adapter; custom resources as targets; scaling to zero; the fixed
-// delays of v1.11.
+// v1.36): every 15s it compares metrics with their targets and sets the replica count of a workload. Leaves out: custom
+// and external metrics, which fail as they do without an adapter; custom resources as targets; scaling to zero; the
+// fixed delays of v1.11.
 
-// HPAOptions are the flags --horizontal-pod-autoscaler-*.
+// HPAOptions holds the values of the --horizontal-pod-autoscaler-* flags.
 type HPAOptions struct {
 	SyncPeriod, DownscaleStabilization       time.Duration
 	CPUInitialization, InitialReadinessDelay time.Duration
@@ -46,7 +46,7 @@ func (o *HPAOptions) bind(f *controlplane.Flags) {
 
 type hpa = autoscalingv2.HorizontalPodAutoscaler
 
-// hpaController is the controller.
+// hpaController scales workloads according to their HorizontalPodAutoscalers.
 type hpaController struct {
 	*manager
 	scalers   countable
@@ -61,12 +61,12 @@ func newHPAController(m *manager, podsByNS *controlplane.Index[*corev1.Pod]) *hp
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events: m.recorder("horizontal-pod-autoscaler"), histories: map[api.Key]*scaleHistory{}}
 	c.scalers.HandleAny(controlplane.Handler[api.Object]{OnAdd: func(h api.Object) { c.later(api.KeyOf(h)) },
-		OnUpdate: func(_, _ api.Object) {}, // it is queued already
+		OnUpdate: func(_, _ api.Object) {}, // every HPA is already queued for its next period
 		OnDelete: func(h api.Object, _ bool) { delete(c.histories, api.KeyOf(h)) }})
 	return c
 }
 
-// later queues an autoscaler after a period. Even a new one waits so long (enqueueHPA).
+// enqueueAfterPeriod queues an HPA after one sync period. A new HPA also waits that long (enqueueHPA).
 func (c *hpaController) later(key api.Key) {
 	c.queue.AddAfter(key, max(c.options.HPA.SyncPeriod, time.Second))
 }
@@ -77,11 +77,11 @@ func (c *hpaController) run() {
 	}, c.scalers, c.pods)
 }
 
-// scaling is one look at one autoscaler.
+// hpaSync holds the state of one sync of a HorizontalPodAutoscaler.
 type scaling struct {
 	*hpaController
 	proc *sim.Proc
-	hpa  *hpa // a copy, whose status is being worked out
+	hpa  *hpa // a private copy whose status is updated during the sync
 }
 
 func (c *hpaController) sync(p *sim.Proc, key api.Key) {
@@ -101,7 +101,7 @@ func (c *hpaController) sync(p *sim.Proc, key api.Key) {
 	}
 }
 
-// reconcile scales the target if need be (reconcileAutoscaler).
+// reconcile scales the HPA's target if necessary (reconcileAutoscaler).
 func (s *scaling) reconcile() {
 	target, scale, err := s.scale()
 	if err != nil {
@@ -145,7 +145,7 @@ func (s *scaling) reconcile() {
 	status.DesiredReplicas = desired
 }
 
-// scale reads the scale subresource of the target.
+// getScale reads the scale subresource of the HPA's target.
 func (s *scaling) scale() (*api.Resource, *autoscalingv1.Scale, error) {
 	ref := s.hpa.Spec.ScaleTargetRef
 	group := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
@@ -165,7 +165,8 @@ func (s *scaling) scale() (*api.Resource, *autoscalingv1.Scale, error) {
 	return target, resp.Object.(*autoscalingv1.Scale), nil
 }
 
-// desired returns how many replicas the target should have, and why; ok is false if that cannot be told.
+// desiredReplicas returns the replica count that the target should have, and the reason. ok is false if it cannot be
+// computed.
 func (s *scaling) desired(scale *autoscalingv1.Scale, history *scaleHistory) (replicas int32, why string, ok bool) {
 	current := scale.Spec.Replicas
 	least := ptr.Deref(s.hpa.Spec.MinReplicas, 1)
@@ -193,8 +194,8 @@ func (s *scaling) desired(scale *autoscalingv1.Scale, history *scaleHistory) (re
 	return s.limit(history, current, s.stabilize(history, current, proposal)), why, true
 }
 
-// propose returns the most replicas that one of the metrics asks for (computeReplicasForMetrics). A metric that cannot
-// be read keeps the others from scaling down.
+// propose returns the highest replica count that any metric calls for (computeReplicasForMetrics). A metric that cannot
+// be read prevents scaling down.
 func (s *scaling) propose(scale *autoscalingv1.Scale) (replicas int32, metric string, err error) {
 	pods, err := s.podsOf(scale)
 	if err != nil {
@@ -224,10 +225,11 @@ func (s *scaling) propose(scale *autoscalingv1.Scale) (replicas int32, metric st
 	return replicas, metric, nil
 }
 
-// ambiguousSince is the first minor that refuses to scale pods which two autoscalers select.
+// ambiguousSelectorMinor is the first minor release that refuses to scale pods selected by more than one HPA.
 const ambiguousSince = 26
 
-// podsOf returns the pods of a target, unless another autoscaler selects one of them (validateAndParseSelector).
+// podsOf returns the pods of the HPA's target, or an error if another HPA selects any of them
+// (validateAndParseSelector).
 func (s *scaling) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 	selector, err := labels.Parse(scale.Status.Selector)
 	if err != nil {
@@ -259,7 +261,7 @@ func (s *scaling) warn(reason, message string) {
 		Type: corev1.EventTypeWarning, Reason: reason, Message: message, Trace: sim.Event{Level: sim.Detail}})
 }
 
-// set sets a condition.
+// setCondition sets a status condition of the HPA.
 func (s *scaling) set(kind autoscalingv2.HorizontalPodAutoscalerConditionType, holds bool, reason, message string) {
 	all := &s.hpa.Status.Conditions
 	at := slices.IndexFunc(*all, func(c autoscalingv2.HorizontalPodAutoscalerCondition) bool { return c.Type == kind })

@@ -11,13 +11,14 @@ import (
 	"ksim/sim"
 )
 
-// Models how an autoscaler slows its changes down (normalizeDesiredReplicas and normalizeDesiredReplicasWithBehaviors
-// in pkg/controller/podautoscaler/horizontal.go, v1.36): stabilization windows, then the policies of spec.behavior.
+// Models how an autoscaler limits its rate of change (normalizeDesiredReplicas and
+// normalizeDesiredReplicasWithBehaviors in pkg/controller/podautoscaler/horizontal.go, v1.36): stabilization windows
+// are applied first, then the policies of spec.behavior.
 
-// scaleHistory is what the controller remembers of an autoscaler. A new leader begins without it.
+// scaleHistory is the controller's in-memory state for one HPA. It is lost when the leader changes.
 type scaleHistory struct {
-	recommendations []timedCount // what the metrics have asked for
-	changes         []timedCount // replicas that were added, or removed if negative
+	recommendations []timedCount // replica counts that the metrics recently called for
+	changes         []timedCount // recent changes of the replica count; negative for scaling down
 	selector        labels.Selector
 }
 
@@ -26,12 +27,12 @@ type timedCount struct {
 	count int32
 }
 
-// longestWindow is the most that validation allows for a stabilization window or the period of a policy.
+// longestWindow is the maximum stabilization window or policy period that validation allows.
 const longestWindow = time.Hour
 
 func inSeconds(n int32) time.Duration { return time.Duration(n) * time.Second }
 
-// rules returns the rules of spec.behavior for each direction; they are empty where it has none.
+// rules returns the scale-up and scale-down rules of spec.behavior, or zero values where they are unset.
 func (s *scaling) rules() (up, down autoscalingv2.HPAScalingRules) {
 	if b := s.hpa.Spec.Behavior; b != nil {
 		return ptr.Deref(b.ScaleUp, up), ptr.Deref(b.ScaleDown, down)
@@ -39,7 +40,7 @@ func (s *scaling) rules() (up, down autoscalingv2.HPAScalingRules) {
 	return up, down
 }
 
-// stabilize returns the number of replicas that all recent recommendations agree with.
+// stabilize applies the stabilization windows to proposal and returns the resulting replica count.
 func (s *scaling) stabilize(history *scaleHistory, current, proposal int32) int32 {
 	up, down := s.rules()
 	now := s.kernel.Now()
@@ -79,10 +80,10 @@ func (s *scaling) stabilize(history *scaleHistory, current, proposal int32) int3
 	return stable
 }
 
-// limit keeps a number of replicas between minReplicas and maxReplicas, and within the allowed rate of change.
+// limit clamps wanted to minReplicas, maxReplicas and the allowed rate of change.
 func (s *scaling) limit(history *scaleHistory, current, wanted int32) int32 {
 	least, most := ptr.Deref(s.hpa.Spec.MinReplicas, 1), s.hpa.Spec.MaxReplicas
-	floor, ceiling := int32(0), max(2*current, 4) // without spec.behavior
+	floor, ceiling := int32(0), max(2*current, 4) // the limits if spec.behavior is unset
 	if s.hpa.Spec.Behavior != nil {
 		up, down := s.rules()
 		floor, ceiling = history.reach(down, current, -1, s.kernel.Now()), history.reach(up, current, 1, s.kernel.Now())
@@ -103,7 +104,8 @@ func (s *scaling) limit(history *scaleHistory, current, wanted int32) int32 {
 	return allowed
 }
 
-// reach returns how far the policies let the replicas move now, upwards for direction 1 and downwards for -1.
+// policyLimit returns the highest (direction 1) or lowest (direction -1) replica count that the scaling policies allow
+// now.
 func (h *scaleHistory) reach(rules autoscalingv2.HPAScalingRules, current int32, direction int64, now sim.Time) int32 {
 	choice := ptr.Deref(rules.SelectPolicy, autoscalingv2.MaxChangePolicySelect)
 	if choice == autoscalingv2.DisabledPolicySelect || len(rules.Policies) == 0 {
@@ -111,7 +113,7 @@ func (h *scaleHistory) reach(rules autoscalingv2.HPAScalingRules, current int32,
 	}
 	var moves []int64
 	for _, policy := range rules.Policies {
-		start := int64(current) // the replicas at the beginning of the period
+		start := int64(current) // replica count at the start of the policy's period
 		for _, change := range h.changes {
 			if now.Sub(change.at) < inSeconds(policy.PeriodSeconds) {
 				start -= int64(change.count)

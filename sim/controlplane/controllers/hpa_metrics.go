@@ -19,16 +19,17 @@ import (
 )
 
 // Models how an autoscaler turns a metric into replicas (pkg/controller/podautoscaler/replica_calculator.go and
-// metrics, v1.36): the ratio of use to target, the tolerance, and cautious assumptions for pods that are not ready or
-// have no metrics. Ratios are exact here; upstream has floating-point numbers.
+// metrics, v1.36): the ratio of usage to target, the tolerance, and conservative assumptions for pods that are not
+// ready or have no metrics. ksim computes ratios exactly, whereas upstream uses floating point.
 
-// metricError says why a metric could not be read.
+// metricError describes why a metric could not be read.
 type metricError struct {
 	reason, what string
 	err          error
 }
 
-// forMetric returns the replicas that one metric asks for and its name, and fills in its status.
+// replicasForMetric returns the replica count that one metric calls for and the metric's description, and fills in
+// status.
 func (s *scaling) forMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1.Scale, pods []*corev1.Pod,
 	status *autoscalingv2.MetricStatus) (int32, string, *metricError) {
 	const noAdapter = "unable to fetch metrics from custom metrics API: no known available metric versions found"
@@ -64,7 +65,7 @@ func (s *scaling) forMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1
 	}
 	replicas, now, err := g.replicas(scale.Status.Selector, pods)
 	if err != nil {
-		if s.release.Minor >= 20 { // it came with the metrics of single containers
+		if s.release.Minor >= 20 { // this error prefix was added along with container resource metrics
 			err = fmt.Errorf("failed to get %s %s: %w", g.resource, measure, err)
 		}
 		return 0, "", &metricError{"FailedGet" + string(spec.Type) + "Metric", string(g.resource) + " " + kind, err}
@@ -79,20 +80,20 @@ func (s *scaling) forMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1
 	return replicas, name, nil
 }
 
-// gauge compares what pods use of a resource with a target.
+// replicaCalculator computes a replica count by comparing the pods' usage of a resource with a target.
 type gauge struct {
 	*scaling
 	resource  corev1.ResourceName
-	container string // "": all
+	container string // container to measure; "" means all containers
 	target    autoscalingv2.MetricTarget
 	current   int32
 }
 
-// share is what one pod uses and requests, in thousandths.
+// podUsage is one pod's usage and request of a resource, in milli-units.
 type share struct{ used, requested int64 }
 
-// replicas returns how many replicas would meet the target, and what the ready pods use now (GetResourceReplicas,
-// calcPlainMetricReplicas).
+// replicas returns the replica count that would meet the target, and the current usage of the ready pods
+// (GetResourceReplicas, calcPlainMetricReplicas).
 func (g *gauge) replicas(selector string, pods []*corev1.Pod) (int32, autoscalingv2.MetricValueStatus, error) {
 	ready, unready, missing, err := g.shares(selector, pods)
 	if err != nil {
@@ -102,12 +103,12 @@ func (g *gauge) replicas(selector string, pods []*corev1.Pod) (int32, autoscalin
 	return g.count(ready, unready, missing), now, nil
 }
 
-// count works the replicas out. Pods that are not ready count as idle when the others use too much.
+// computeReplicas returns the replica count for the grouped pods. When scaling up, unready pods count as using nothing.
 func (g *gauge) count(ready, unready, missing []share) int32 {
 	ratio, _ := g.ratio(ready)
 	direction := ratio.Cmp(big.NewRat(1, 1))
 	counted := ready
-	for _, pod := range missing { // they are taken to use what speaks against a change
+	for _, pod := range missing { // assume a usage that dampens the change for pods without metrics
 		if direction < 0 && g.target.AverageValue != nil {
 			pod.used = g.target.AverageValue.MilliValue()
 		} else if direction < 0 {
@@ -133,7 +134,7 @@ func (g *gauge) count(ready, unready, missing []share) int32 {
 	return replicas
 }
 
-// ratio divides what pods use by their target.
+// usageRatio returns the ratio of the pods' usage to the target, and the current metric value.
 func (g *gauge) ratio(pods []share) (*big.Rat, autoscalingv2.MetricValueStatus) {
 	var sum share
 	for _, pod := range pods {
@@ -149,7 +150,7 @@ func (g *gauge) ratio(pods []share) (*big.Rat, autoscalingv2.MetricValueStatus) 
 	return big.NewRat(percent, int64(ptr.Deref(g.target.AverageUtilization, 1))), now
 }
 
-// tolerates reports whether a ratio is so near to 1 that nothing is changed.
+// withinTolerance reports whether ratio is close enough to 1 that no scaling is needed.
 func (g *gauge) tolerates(ratio *big.Rat) bool {
 	rules, down := g.rules()
 	distance := new(big.Rat).Sub(ratio, big.NewRat(1, 1))
@@ -163,7 +164,8 @@ func (g *gauge) tolerates(ratio *big.Rat) bool {
 	return distance.Abs(distance).Cmp(big.NewRat(tolerance, 1_000_000)) <= 0
 }
 
-// shares asks the metrics API, and sorts the pods into three groups (groupPods). Only ready ones have a use.
+// groupPods queries the metrics API and groups the pods into ready, unready and missing metrics, like upstream's
+// groupPods. Usage is set only for ready pods.
 func (g *gauge) shares(selector string, pods []*corev1.Pod) (ready, unready, missing []share, err error) {
 	all, err := metrics.Query{Resource: "pods", Namespace: g.hpa.Namespace, Labels: selector}.Get(
 		func(r *api.Request) (*api.Response, error) { return g.client.Do(g.proc, r) })
@@ -213,7 +215,8 @@ func (g *gauge) used(m *metrics.Metrics) (sum int64, measured bool) {
 	return sum, measured
 }
 
-// requested adds up the requests of a pod's containers and sidecars, if the target is a percentage of them.
+// sumRequests sums the requests of a pod's containers and sidecars. It returns 0 if the target is an average value
+// rather than a utilization.
 func (g *gauge) requested(pod *corev1.Pod) (sum int64, err error) {
 	if g.target.AverageValue != nil {
 		return 0, nil
@@ -231,8 +234,8 @@ func (g *gauge) requested(pod *corev1.Pod) (sum int64, err error) {
 	return sum, nil
 }
 
-// missingRequest words the error as the release does. The boundaries are those of the dates of public reports, and of
-// kubernetes/kubernetes#112544.
+// missingRequest returns the release's error for a container without a resource request. The version boundaries are
+// inferred from the dates of public bug reports and from kubernetes/kubernetes#112544.
 func (g *gauge) missingRequest(pod *corev1.Pod, container string) error {
 	switch {
 	case g.release.Minor <= 11:
@@ -244,7 +247,7 @@ func (g *gauge) missingRequest(pod *corev1.Pod, container string) error {
 	return fmt.Errorf("missing request for %s in container %s of Pod %s", g.resource, container, pod.Name)
 }
 
-// warmsUp reports whether a pod's use of the processor is that of its start, which does not count.
+// isWarmingUp reports whether a pod's CPU usage was measured during its startup and must be ignored.
 func (g *gauge) warmsUp(pod *corev1.Pod, m *metrics.Metrics) bool {
 	if g.resource != corev1.ResourceCPU {
 		return false
@@ -258,6 +261,6 @@ func (g *gauge) warmsUp(pod *corev1.Pod, m *metrics.Metrics) bool {
 		return ready.Status == corev1.ConditionFalse ||
 			m.Timestamp.Time.Before(ready.LastTransitionTime.Add(m.Window.Duration))
 	}
-	return ready.Status == corev1.ConditionFalse && // it has never been ready
+	return ready.Status == corev1.ConditionFalse && // the pod has never been ready
 		started.Add(g.options.HPA.InitialReadinessDelay).After(ready.LastTransitionTime.Time)
 }

@@ -36,7 +36,8 @@ func TestAutoscalersAreCautiousAboutPodsWithoutMetrics(t *testing.T) {
 	}
 }
 
-// The numbers are those of the example in Kubernetes' documentation: 80 replicas, 4 pods or 10 % in a minute.
+// The numbers come from the example in the Kubernetes documentation: 80 replicas, scaled down by 4 pods or 10% per
+// minute.
 func TestScalingPoliciesLimitEachPeriod(t *testing.T) {
 	rules := autoscalingv2.HPAScalingRules{Policies: []autoscalingv2.HPAScalingPolicy{
 		{Type: autoscalingv2.PodsScalingPolicy, Value: 4, PeriodSeconds: 60},

@@ -13,39 +13,41 @@ import (
 )
 
 // Models kube-controller-manager's Job controller (pkg/controller/job, v1.36): parallelism, completions, suspension,
-// back-off, the replacement of lost pods, pod failure policies, deadlines, the finalizers by which ended pods are
-// counted, and, for releases before them, the counting of the pods that there are (K@1.20, K@1.24). Leaves out:
-// management by others.
+// backoff, replacement of lost pods, pod failure policies, deadlines, and tracking terminated pods with finalizers.
+// Releases without those finalizers count the existing pods instead (K@1.20, K@1.24). Leaves out: Jobs managed by other
+// controllers.
 
 const (
-	// pkg/controller/job DefaultJobPodFailureBackOff, MaxJobPodFailureBackOff, DefaultJobApiBackOff, MaxJobApiBackOff.
+	// Initial and maximum backoff after pod failures and API errors (pkg/controller/job DefaultJobPodFailureBackOff,
+	// MaxJobPodFailureBackOff, DefaultJobApiBackOff, MaxJobApiBackOff).
 	jobBackoff       = 10 * time.Second
 	jobBackoffMax    = 10 * time.Minute
 	jobAPIBackoff    = time.Second
 	jobAPIBackoffMax = time.Minute
-	// pkg/controller/job syncJobBatchPeriod: what happens to pods is collected for so long.
+	// jobBatchPeriod is how long pod events are batched before a Job is synced (pkg/controller/job syncJobBatchPeriod).
 	jobBatchPeriod = time.Second
-	// K@1.24:pkg/controller/job MaxJobBackOff.
+	// legacyJobBackoffMax is the maximum backoff in releases without Job finalizers (K@1.24:pkg/controller/job
+	// MaxJobBackOff).
 	oldJobBackoffMax = 6 * time.Minute
-	// pkg/controller/job MaxUncountedPods.
+	// maxUncountedPods limits the size of status.uncountedTerminatedPods (pkg/controller/job MaxUncountedPods).
 	maxUncountedPods = 500
 )
 
-// jobController is the controller.
+// jobController runs the pods of Jobs to completion.
 type jobController struct {
 	*manager
 	jobs         *controlplane.Informer[*batchv1.Job]
 	control      *podControl
 	queue        *controlplane.WorkQueue[api.Key]
-	orphans      *controlplane.WorkQueue[api.Key] // pods whose Job no longer takes their finalizer off
+	orphans      *controlplane.WorkQueue[api.Key] // pods that have a tracking finalizer but no running Job to remove it
 	expectations *controlplane.Expectations
-	removing     map[api.Key]map[string]bool // by Job: UIDs of pods whose finalizer was taken off, until that is seen
+	removing     map[api.Key]map[string]bool // by Job: UIDs of pods whose finalizer removal has not yet been observed
 	failures     map[api.Key]jobFailures
 }
 
-// jobFailures is what is remembered of a Job's failures, for the back-off.
+// jobFailures records a Job's recent pod failures, from which its backoff is computed.
 type jobFailures struct {
-	count int // since the last success
+	count int // number of failures since the last success
 	last  time.Time
 }
 
@@ -99,7 +101,7 @@ func (jm *jobController) run() {
 	}, jm.jobs, jm.pods)
 }
 
-// enqueue queues a Job for what happened to its pods or its status.
+// enqueue queues a Job after a change to its pods or status, with batching if the release supports it.
 func (jm *jobController) enqueue(job *batchv1.Job) {
 	if jm.release.JobFinalizers {
 		jm.queue.AddAfter(api.KeyOf(job), jobBatchPeriod)
@@ -150,7 +152,7 @@ func (jm *jobController) updatePod(old, pod *corev1.Pod) {
 	jm.enqueue(job)
 }
 
-// deletePod notes that a pod is being deleted or, finally, is gone.
+// deletePod handles a pod that is being deleted or, if final is true, has been removed.
 func (jm *jobController) deletePod(pod *corev1.Pod, final bool) {
 	job := jm.ownerOf(pod)
 	switch {
@@ -169,14 +171,14 @@ func (jm *jobController) deletePod(pod *corev1.Pod, final bool) {
 	}
 }
 
-// finalizerSeen notes that a pod is without its finalizer.
+// finalizerSeen clears the expected finalizer removal of pod if the finalizer is gone.
 func (jm *jobController) finalizerSeen(job *batchv1.Job, pod *corev1.Pod) {
 	if !hasJobFinalizer(pod) {
 		delete(jm.removing[api.KeyOf(job)], string(pod.UID))
 	}
 }
 
-// orphanChanged queues an orphan that has a Job's finalizer, and the Jobs that might adopt it.
+// orphanChanged queues an orphaned pod that has a Job tracking finalizer, and the Jobs that might adopt it.
 func (jm *jobController) orphanChanged(old, pod *corev1.Pod) {
 	if hasJobFinalizer(pod) {
 		jm.orphans.Add(api.KeyOf(pod))
@@ -191,7 +193,7 @@ func (jm *jobController) orphanChanged(old, pod *corev1.Pod) {
 	}
 }
 
-// releaseAll queues the pods of a Job that has finished or is gone, as far as they have its finalizer.
+// releaseAll queues the pods of a finished or deleted Job for removal of their tracking finalizer.
 func (jm *jobController) releaseAll(job *batchv1.Job) {
 	for _, pod := range jm.candidates(job) {
 		if hasJobFinalizer(pod) && selects(job.Spec.Selector, pod.Labels) {
@@ -200,7 +202,7 @@ func (jm *jobController) releaseAll(job *batchv1.Job) {
 	}
 }
 
-// syncOrphan takes the finalizer off a pod that no unfinished Job owns.
+// syncOrphan removes the tracking finalizer from a pod that is not owned by an unfinished Job.
 func (jm *jobController) syncOrphan(p *sim.Proc, key api.Key) error {
 	pod, ok := jm.pods.Get(key)
 	if !ok {
@@ -218,7 +220,8 @@ func hasJobFinalizer(pod *corev1.Pod) bool {
 	return slices.Contains(pod.Finalizers, batchv1.JobTrackingFinalizer)
 }
 
-// removeFinalizer takes a Job's finalizer off a pod. Upstream patches, and so does not lose against another write.
+// removeFinalizer removes the Job tracking finalizer from pod. It retries on conflict, because upstream uses a patch,
+// which cannot conflict.
 func (jm *jobController) removeFinalizer(p *sim.Proc, pod *corev1.Pod) error {
 	cause, uid := jm.kernel.Cause(), pod.UID
 	for hasJobFinalizer(pod) {

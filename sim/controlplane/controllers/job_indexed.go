@@ -10,23 +10,24 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Models Indexed Jobs (pkg/controller/job/indexed_job_utils.go and success_policy.go, v1.36): a success for each index,
-// backoffLimitPerIndex, success policies.
+// Models Indexed Jobs (pkg/controller/job/indexed_job_utils.go and success_policy.go, v1.36): one successful pod per
+// index, backoffLimitPerIndex and success policies.
 
 const (
-	// pkg/controller/job/indexed_job_utils.go completionIndexEnvName.
+	// completionIndexEnv is the environment variable that holds a pod's completion index
+	// (pkg/controller/job/indexed_job_utils.go completionIndexEnvName).
 	completionIndexEnv = "JOB_COMPLETION_INDEX"
 	unknownIndex       = -1
-	// maxGeneratedName is how much of a name stays before its random end (apiserver pkg/storage/names).
+	// maxGeneratedName is the maximum length of a generated name without its random suffix (apiserver pkg/storage/names).
 	maxGeneratedName = 58
 )
 
-// indexedSync is what a sync knows of an Indexed Job; the zero value of another.
+// indexedSync holds the sync state specific to an Indexed Job. It is the zero value for other Jobs.
 type indexedSync struct {
-	succeededBefore indexSet // as the status says
+	succeededBefore indexSet // indexes that the Job's status already lists as completed
 	succeededNow    indexSet
-	failedNow       indexSet            // with backoffLimitPerIndex
-	replaced        map[int]*corev1.Pod // by index, with backoffLimitPerIndex: the failed pod whose place is free
+	failedNow       indexSet            // failed indexes; used only with backoffLimitPerIndex
+	replaced        map[int]*corev1.Pod // last failed pod of each index that awaits a replacement; used only with backoffLimitPerIndex
 }
 
 func isIndexed(job *batchv1.Job) bool {
@@ -38,7 +39,7 @@ func (s *jobSync) limitsIndexes() bool {
 	return isIndexed(s.job) && s.job.Spec.BackoffLimitPerIndex != nil && s.release.JobBackoffLimitPerIndex
 }
 
-// indexOf returns the completion index of a pod of a Job, unknownIndex if it has none or none that counts.
+// completionIndex returns the completion index of a Job's pod, or unknownIndex if it is missing or out of range.
 func indexOf(job *batchv1.Job, pod *corev1.Pod) int {
 	i, err := strconv.Atoi(pod.Annotations[batchv1.JobCompletionIndexAnnotation])
 	if err != nil || i < 0 || i >= int(*job.Spec.Completions) {
@@ -47,7 +48,7 @@ func indexOf(job *batchv1.Job, pod *corev1.Pod) int {
 	return i
 }
 
-// mayCount reports whether a pod can be counted at all: one of an Indexed Job needs an index.
+// isCountable reports whether pod can count toward the Job's status. A pod of an Indexed Job needs a valid index.
 func mayCount(job *batchv1.Job, pod *corev1.Pod) bool {
 	return !isIndexed(job) || indexOf(job, pod) != unknownIndex
 }
@@ -62,7 +63,7 @@ func (s *jobSync) indexesOf(pods []*corev1.Pod, is func(*corev1.Pod) bool) []int
 	return indexes
 }
 
-// lookAtIndexes finds which indexes have succeeded and failed, and whether that ends the Job.
+// evaluateIndexes determines which indexes have succeeded or failed, and whether that finishes the Job.
 func (s *jobSync) lookAtIndexes() {
 	completions := int(*s.job.Spec.Completions)
 	s.succeededBefore = parseIndexes(s.job.Status.CompletedIndexes, completions)
@@ -78,7 +79,8 @@ func (s *jobSync) lookAtIndexes() {
 	}
 }
 
-// lookAtFailures does so for a Job with backoffLimitPerIndex.
+// evaluateFailedIndexes determines the failed indexes of a Job with backoffLimitPerIndex, and whether they fail the
+// Job.
 func (s *jobSync) lookAtFailures(completions int) {
 	if s.job.Status.FailedIndexes != nil {
 		s.failedNow = parseIndexes(*s.job.Status.FailedIndexes, completions)
@@ -103,7 +105,7 @@ func (s *jobSync) lookAtFailures(completions int) {
 	s.findReplaced()
 }
 
-// failuresOf reads how many pods of a pod's index had failed before it.
+// failuresOf returns the number of earlier failures of the pod's index, as recorded in the given annotation.
 func failuresOf(pod *corev1.Pod, annotation string) int {
 	n, err := strconv.Atoi(pod.Annotations[annotation])
 	if err != nil {
@@ -117,8 +119,8 @@ func allFailuresOf(pod *corev1.Pod) int {
 		failuresOf(pod, batchv1.JobIndexIgnoredFailureCountAnnotation)
 }
 
-// findReplaced finds the last failed pod of each index that has no pod now. It keeps its finalizer until there is one,
-// which is told how many failed before it.
+// findAwaitingReplacement finds the last failed pod of each index that has no active pod. That pod keeps its finalizer
+// until a replacement has inherited its failure count.
 func (s *jobSync) findReplaced() {
 	s.replaced = map[int]*corev1.Pod{}
 	taken := s.succeededNow.with(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
@@ -134,9 +136,9 @@ func (s *jobSync) findReplaced() {
 	}
 }
 
-// matchSuccessPolicy returns the message with which a Job succeeds before all its indexes have, "" if it does not.
+// matchSuccessPolicy returns the condition message if the Job meets its success policy, or "" if it does not.
 func (s *jobSync) matchSuccessPolicy(completions int) string {
-	if s.job.Spec.SuccessPolicy == nil || !s.release.JobEndsLast { // both from v1.31
+	if s.job.Spec.SuccessPolicy == nil || !s.release.JobEndsLast { // JobEndsLast also stands for success policies; both were enabled in v1.31
 		return ""
 	}
 	for i, rule := range s.job.Spec.SuccessPolicy.Rules {
@@ -155,8 +157,8 @@ func (s *jobSync) matchSuccessPolicy(completions int) string {
 	return ""
 }
 
-// nextIndexes returns the indexes that pods are to be made for now, n at most; if it is too early for all of them, how
-// long the first must wait.
+// nextIndexes returns up to n indexes for which to create pods now. If all of them are in backoff, it returns the
+// shortest remaining wait instead.
 func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
 	taken := s.succeededNow.with(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
 	if s.waitsForEnd() {
@@ -185,13 +187,13 @@ func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
 	return nil, wait
 }
 
-// giveIndex makes a pod that of an index.
+// assignIndex sets the annotations, labels, host name and environment of pod for completion index i.
 func (s *jobSync) giveIndex(pod *corev1.Pod, i int) {
 	index := strconv.Itoa(i)
 	pod.Annotations = ownAnnotations(pod.Annotations)
 	pod.Annotations[batchv1.JobCompletionIndexAnnotation] = index
 	place := "annotations"
-	if s.release.StatefulSetPodIndexLabel { // the same gate
+	if s.release.StatefulSetPodIndexLabel { // the same feature gate controls the index label of Job pods
 		place, pod.Labels = "labels", ownAnnotations(pod.Labels)
 		pod.Labels[batchv1.JobCompletionIndexAnnotation] = index
 	}
@@ -225,7 +227,7 @@ func (s *jobSync) giveIndex(pod *corev1.Pod, i int) {
 	}
 }
 
-// duplicates divides active pods into those that have no index or one that another has, and the others.
+// splitDuplicates splits the active pods into those with an invalid or duplicate index, and the rest.
 func (s *jobSync) duplicates(order *victimOrder) (surplus, left []*corev1.Pod) {
 	byIndex := map[int][]*corev1.Pod{}
 	for _, pod := range s.activePods {
@@ -243,7 +245,7 @@ func (s *jobSync) duplicates(order *victimOrder) (surplus, left []*corev1.Pod) {
 	return surplus, left
 }
 
-// noteIndexes writes the indexes into the status; it reports whether they changed.
+// updateStatusIndexes sets the completed and failed indexes in the Job's status and reports whether they changed.
 func (s *jobSync) noteIndexes() bool {
 	status, completed := &s.job.Status, s.succeededNow.String()
 	changed := status.CompletedIndexes != completed

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// Models sets of completion indexes as Jobs write them, "0,2-5,9" (pkg/controller/job/indexed_job_utils.go
-// orderedIntervals, v1.36).
+// Models sets of completion indexes (pkg/controller/job/indexed_job_utils.go orderedIntervals, v1.36): the format is
+// that of a Job's status, e.g. "0,2-5,9".
 
-// indexRange is the indexes from first to last.
+// indexRange is an inclusive range of completion indexes.
 type indexRange struct{ first, last int }
 
-// indexSet is ranges in order, with gaps between them.
+// indexSet is a set of completion indexes, stored as sorted, non-adjacent ranges.
 type indexSet []indexRange
 
-// parseIndexes reads a set; what is not below completions is left out, and so is what cannot be read.
+// parseIndexes parses a set such as "0,2-5,9". It ignores malformed parts and indexes that are not below completions.
 func parseIndexes(text string, completions int) indexSet {
 	var set indexSet
 	for part := range strings.SplitSeq(text, ",") {
@@ -32,7 +32,7 @@ func parseIndexes(text string, completions int) indexSet {
 	return set.with()
 }
 
-// with returns the set with further indexes.
+// with returns a copy of the set with the given indexes added.
 func (s indexSet) with(indexes ...int) indexSet {
 	ranges := slices.Clone(s)
 	for _, i := range indexes {
@@ -71,7 +71,7 @@ func (s indexSet) has(i int) bool {
 	return found
 }
 
-// common returns how many indexes are in both sets.
+// countCommon returns the number of indexes that are in both sets.
 func (s indexSet) common(other indexSet) int {
 	n := 0
 	for _, a := range s {

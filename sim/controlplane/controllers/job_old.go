@@ -13,12 +13,12 @@ import (
 )
 
 // Models the Job controller of releases without finalizers (K@1.20, K@1.24:pkg/controller/job): only existing pods
-// count; a deleted pod is neither a failure nor a success. The back-off is that of the queue: a sync that finds a new
-// failure fails itself.
+// count, so a deleted pod is neither a failure nor a success. Backoff uses the work queue's rate limiter: a sync that
+// finds a new pod failure returns an error.
 
 var errNewFailure = errors.New("failed pod(s) detected")
 
-// oldBackoff is how long a Job waits after another pod of it has failed.
+// legacyBackoff returns the delay before syncing a Job after one of its pods has failed.
 func (jm *jobController) oldBackoff(key api.Key) time.Duration {
 	n := jm.queue.NumRequeues(key)
 	if n == 0 {
@@ -27,7 +27,7 @@ func (jm *jobController) oldBackoff(key api.Key) time.Duration {
 	return min(jobBackoff<<min(n-1, 10), oldJobBackoffMax)
 }
 
-// deadlineChanged queues a Job for a deadline that was changed after it had started.
+// deadlineChanged requeues a started Job for its new deadline if activeDeadlineSeconds has changed.
 func (jm *jobController) deadlineChanged(old, job *batchv1.Job) {
 	was, now := old.Spec.ActiveDeadlineSeconds, job.Spec.ActiveDeadlineSeconds
 	if job.Status.StartTime != nil && now != nil && (was == nil || *was != *now) {
@@ -35,7 +35,8 @@ func (jm *jobController) deadlineChanged(old, job *batchv1.Job) {
 	}
 }
 
-// syncOld is a sync as the queue calls it: failures are forgotten only when the sync says so.
+// syncLegacy is the queue worker for releases without Job finalizers. It resets the Job's backoff only if trySyncLegacy
+// asks for that.
 func (jm *jobController) syncOld(p *sim.Proc, key api.Key) {
 	forget, err := jm.tryOld(p, key)
 	switch {
@@ -67,7 +68,7 @@ func (jm *jobController) tryOld(p *sim.Proc, key api.Key) (forget bool, err erro
 		now := jm.now()
 		status.StartTime = &now
 		if deadline := s.job.Spec.ActiveDeadlineSeconds; deadline != nil && !jm.release.JobDeadlineRequeued {
-			jm.queue.AddAfter(key, time.Duration(*deadline)*time.Second) // lost if the key is due earlier
+			jm.queue.AddAfter(key, time.Duration(*deadline)*time.Second) // dropped if the key is already queued for an earlier time
 		}
 	}
 	newFailure, newSuccess := s.failed > status.Failed, s.succeeded > status.Succeeded
@@ -108,12 +109,12 @@ func (jm *jobController) tryOld(p *sim.Proc, key api.Key) (forget bool, err erro
 		s.recordEnd()
 	}
 	if newFailure && condition == nil {
-		return newSuccess, errNewFailure // it comes back after the back-off
+		return newSuccess, errNewFailure // the error requeues the Job with backoff
 	}
 	return true, manageErr
 }
 
-// lookOld finds the Job's pods and counts them.
+// loadPodsLegacy claims the Job's pods and counts them by phase.
 func (s *jobSync) lookOld(p *sim.Proc) (err error) {
 	s.pods, err = s.claimPods(p, s.job, func(pod *corev1.Pod) bool { return selects(s.job.Spec.Selector, pod.Labels) })
 	if err != nil {
@@ -134,9 +135,9 @@ func (s *jobSync) lookOld(p *sim.Proc) (err error) {
 	return nil
 }
 
-// endOld decides whether the Job has failed.
+// checkFailedLegacy returns a Failed condition if the Job has exceeded its backoff limit or deadline, or nil.
 func (s *jobSync) endOld(newFailure bool) *batchv1.JobCondition {
-	limit := int32(6) // pkg/apis/batch/v1/defaults.go
+	limit := int32(6) // the default backoffLimit (pkg/apis/batch/v1/defaults.go)
 	if s.job.Spec.BackoffLimit != nil {
 		limit = *s.job.Spec.BackoffLimit
 	}

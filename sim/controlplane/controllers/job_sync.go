@@ -13,17 +13,17 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models syncJob and manageJob of pkg/controller/job/job_controller.go, v1.36.
+// Models the sync of a Job (syncJob and manageJob in pkg/controller/job/job_controller.go, v1.36).
 
-// jobSync is one sync of one Job.
+// jobSync holds the state of one sync of a Job.
 type jobSync struct {
 	*jobController
 	key                        api.Key
-	job                        *batchv1.Job // our own copy
+	job                        *batchv1.Job // a private copy of the Job
 	pods, activePods           []*corev1.Pod
 	active, ready, terminating int32
 	succeeded, failed          int32
-	satisfied                  bool // all that was created and deleted before has been seen
+	satisfied                  bool // all earlier pod creations and deletions have been observed
 	finished                   *batchv1.JobCondition
 	backoff                    jobFailures
 	indexedSync
@@ -75,7 +75,7 @@ func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
 	return manageErr
 }
 
-// look finds the Job's pods and counts them.
+// loadPods claims the Job's pods and counts them by state.
 func (s *jobSync) look(p *sim.Proc) error {
 	c := claimer[*corev1.Pod]{manager: s.manager, owner: s.job, finalizer: batchv1.JobTrackingFinalizer,
 		match: func(pod *corev1.Pod) bool { return selects(s.job.Spec.Selector, pod.Labels) }}
@@ -113,7 +113,7 @@ func (s *jobSync) look(p *sim.Proc) error {
 	return nil
 }
 
-// newlyEnded returns the pods that is reports true for and that have not been counted.
+// uncountedPods returns the pods that satisfy match and have not been counted yet.
 func (s *jobSync) newlyEnded(is func(*corev1.Pod) bool) []*corev1.Pod {
 	var found []*corev1.Pod
 	for _, pod := range s.pods {
@@ -124,24 +124,24 @@ func (s *jobSync) newlyEnded(is func(*corev1.Pod) bool) []*corev1.Pod {
 	return found
 }
 
-// counts reports whether a pod has not been counted and released yet.
+// isTracked reports whether pod still has a tracking finalizer that is not already being removed.
 func (s *jobSync) counts(pod *corev1.Pod) bool {
 	return hasJobFinalizer(pod) && !s.removing[s.key][string(pod.UID)]
 }
 
-// isFailed reports whether a pod counts as failed: one that is being deleted does, too, unless its end is waited for.
+// isFailed reports whether pod counts as failed. A terminating pod does, unless the Job replaces only failed pods.
 func (s *jobSync) isFailed(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodFailed || !s.waitsForEnd() && pod.DeletionTimestamp != nil &&
 		pod.Status.Phase != corev1.PodSucceeded
 }
 
-// waitsForEnd reports whether a pod is replaced only when it has failed, not when it is being deleted.
+// onlyReplacesFailedPods reports whether the Job waits for a terminating pod to fail before replacing it.
 func (s *jobSync) waitsForEnd() bool {
 	policy := s.job.Spec.PodReplacementPolicy
 	return s.release.JobReplacementPolicy && policy != nil && *policy == batchv1.Failed || s.failurePolicy() != nil
 }
 
-// end decides whether the Job has come to its end; nil: it goes on.
+// checkFinished returns the condition with which the Job finishes, or nil if it keeps running.
 func (s *jobSync) end() *batchv1.JobCondition {
 	if jobIs(s.job, batchv1.JobSuccessCriteriaMet) {
 		return jobCondition(&s.job.Status, batchv1.JobSuccessCriteriaMet)
@@ -156,7 +156,7 @@ func (s *jobSync) end() *batchv1.JobCondition {
 			}
 		}
 	}
-	limit := int32(6) // pkg/apis/batch/v1/defaults.go
+	limit := int32(6) // the default backoffLimit (pkg/apis/batch/v1/defaults.go)
 	if s.job.Spec.BackoffLimit != nil {
 		limit = *s.job.Spec.BackoffLimit
 	}
@@ -175,7 +175,7 @@ func (s *jobSync) end() *batchv1.JobCondition {
 	return nil
 }
 
-// restartedTooOften reports whether containers were restarted as often as the limit says (restartPolicy OnFailure).
+// restartedTooOften reports whether the container restarts of a Job with restartPolicy OnFailure have reached limit.
 func (s *jobSync) restartedTooOften(limit int32) bool {
 	return restartedTooOften(s.job, s.pods, limit)
 }
@@ -198,7 +198,7 @@ func restartedTooOften(job *batchv1.Job, pods []*corev1.Pod, limit int32) bool {
 	return restarts >= max(limit, 1)
 }
 
-// complete reports whether the Job has all its successes.
+// isComplete reports whether the Job has no active pods and enough successful ones.
 func (s *jobSync) complete() bool {
 	if s.active > 0 {
 		return false
@@ -209,7 +209,7 @@ func (s *jobSync) complete() bool {
 	return s.succeeded >= *s.job.Spec.Completions
 }
 
-// deleteActive ends the pods of a Job that has come to its end.
+// deleteActive deletes the active pods of a Job that is finishing.
 func (s *jobSync) deleteActive(p *sim.Proc) error {
 	cause, deletedReady := s.kernel.Cause(), int32(0)
 	deleted, err := controlplane.Parallel(p, len(s.activePods), func(p *sim.Proc, i int) error {
@@ -223,20 +223,20 @@ func (s *jobSync) deleteActive(p *sim.Proc) error {
 		return nil
 	})
 	if deleted != len(s.activePods) || !s.satisfied {
-		s.finished = nil // there may be pods left to be counted
+		s.finished = nil // do not finish yet, because some pods may still be uncounted
 	}
 	s.gone(int32(deleted), deletedReady)
 	return err
 }
 
-// gone notes that so many active pods were told to end.
+// markTerminating moves the given number of deleted pods from the active and ready counts to the terminating count.
 func (s *jobSync) gone(pods, ready int32) {
 	s.active -= pods
 	s.ready -= ready
 	s.terminating += pods
 }
 
-// manage creates or deletes pods until as many are active as should be.
+// manage creates or deletes pods to reach the desired number of active pods.
 func (s *jobSync) manage(p *sim.Proc) error {
 	wanted := replicasOf(s.job.Spec.Parallelism)
 	switch {
@@ -245,7 +245,7 @@ func (s *jobSync) manage(p *sim.Proc) error {
 	case s.job.Spec.Completions != nil:
 		wanted = max(min(wanted, *s.job.Spec.Completions-s.succeeded), 0)
 	case s.succeeded > 0:
-		wanted = s.active // a work queue that drains gets no new pods
+		wanted = s.active // a work queue Job gets no new pods after the first success
 	}
 	if victims := s.surplus(int(s.active - wanted)); len(victims) > 0 {
 		return s.deletePods(p, victims[:min(len(victims), burstReplicas)])
@@ -268,13 +268,13 @@ func (s *jobSync) manage(p *sim.Proc) error {
 	}
 	if wait > 0 {
 		s.queue.AddAfter(s.key, max(wait, jobBatchPeriod))
-		s.active = 0 // as upstream: what it returns then
+		s.active = 0 // upstream reports no active pods in this case
 		return nil
 	}
 	return s.createPods(p, missing, indexes)
 }
 
-// surplus returns the active pods that are to go: excess of them, and all whose index another has.
+// podsToRemove returns the active pods to delete: all pods with a duplicate index, and more if needed to reach excess.
 func (s *jobSync) surplus(excess int) []*corev1.Pod {
 	order := victimOrder{now: s.wallNow(), rank: map[string]int{}}
 	var victims []*corev1.Pod
@@ -290,7 +290,7 @@ func (s *jobSync) surplus(excess int) []*corev1.Pod {
 	return victims
 }
 
-// createPods makes pods; indexes has one for each if the Job is indexed.
+// createPods creates count pods. For an Indexed Job, indexes holds the completion index of each.
 func (s *jobSync) createPods(p *sim.Proc, count int, indexes []int) error {
 	cause := s.kernel.Cause()
 	s.expectations.ExpectCreations(s.key, count)
@@ -316,7 +316,7 @@ func (s *jobSync) createPods(p *sim.Proc, count int, indexes []int) error {
 	return err
 }
 
-// deletePods deletes pods that are not to be counted.
+// deletePods deletes pods after removing their finalizers, so that they do not count as failures.
 func (s *jobSync) deletePods(p *sim.Proc, pods []*corev1.Pod) error {
 	if len(pods) == 0 {
 		return nil
@@ -349,7 +349,7 @@ func (s *jobSync) deletePods(p *sim.Proc, pods []*corev1.Pod) error {
 	return err
 }
 
-// noteSuspension brings the condition Suspended up to date; it reports whether it changed.
+// updateSuspendedCondition updates the Job's Suspended condition and reports whether it changed.
 func (s *jobSync) noteSuspension() bool {
 	now, c := s.now(), jobCondition(&s.job.Status, batchv1.JobSuspended)
 	switch {

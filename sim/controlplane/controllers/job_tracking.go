@@ -15,11 +15,12 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models trackJobStatusAndRemoveFinalizers, the conditions, pod_failure_policy.go and backoff_utils.go of
-// pkg/controller/job, v1.36: a pod that has ended is written into the Job's status, then loses its finalizer, and then
-// moves from there into the count.
+// Models the tracking of a Job's pods (trackJobStatusAndRemoveFinalizers, the conditions, pod_failure_policy.go and
+// backoff_utils.go in pkg/controller/job, v1.36): a terminated pod is first listed as uncounted in the Job's status,
+// then loses its finalizer, and finally moves from that list to the counters.
 
-// noteCounts puts the counts of pods into the status; it reports whether they changed.
+// updateStatusCounts sets the active, ready and terminating counts in the Job's status and reports whether they
+// changed.
 func (s *jobSync) noteCounts() bool {
 	status := &s.job.Status
 	before := *status
@@ -36,9 +37,9 @@ func (s *jobSync) noteCounts() bool {
 		!ptr.Equal(before.Terminating, status.Terminating)
 }
 
-// track counts ended pods, takes their finalizers off, and finishes the Job when all are counted.
+// trackStatus counts terminated pods, removes their finalizers, and finishes the Job once all are counted.
 func (s *jobSync) track(p *sim.Proc, changed bool) error {
-	held := map[types.UID]bool{} // pods with a finalizer
+	held := map[types.UID]bool{} // UIDs of pods that still have the tracking finalizer
 	for _, pod := range s.pods {
 		if s.counts(pod) {
 			held[pod.UID] = true
@@ -79,7 +80,7 @@ func (s *jobSync) track(p *sim.Proc, changed bool) error {
 	return nil
 }
 
-// moveCounted moves pods that have lost their finalizer from the list of the uncounted to the counts.
+// moveCounted moves pods without a finalizer from status.uncountedTerminatedPods to the succeeded and failed counters.
 func (s *jobSync) moveCounted(held map[types.UID]bool) (moved bool) {
 	u := s.job.Status.UncountedTerminatedPods
 	for _, l := range []struct {
@@ -94,7 +95,8 @@ func (s *jobSync) moveCounted(held map[types.UID]bool) (moved bool) {
 	return moved
 }
 
-// countEnded lists pods that have ended as uncounted, and returns all that are to lose their finalizer.
+// addUncountedPods adds terminated pods to status.uncountedTerminatedPods and returns the pods whose finalizer can be
+// removed. full reports whether the list has reached its limit.
 func (s *jobSync) countEnded() (release []*corev1.Pod, changed, full bool) {
 	u := s.job.Status.UncountedTerminatedPods
 	success := s.finished != nil && (s.finished.Type == batchv1.JobSuccessCriteriaMet)
@@ -107,7 +109,7 @@ func (s *jobSync) countEnded() (release []*corev1.Pod, changed, full bool) {
 		release = append(release, pod)
 		switch {
 		case !mayCount(s.job, pod):
-		case isIndexed(s.job) && pod.Status.Phase == corev1.PodSucceeded: // its index says enough
+		case isIndexed(s.job) && pod.Status.Phase == corev1.PodSucceeded: // a successful pod of an Indexed Job is tracked by its index
 			changed = changed || !s.succeededBefore.has(indexOf(s.job, pod))
 		case pod.Status.Phase == corev1.PodSucceeded && !slices.Contains(u.Failed, pod.UID):
 			if !slices.Contains(u.Succeeded, pod.UID) {
@@ -125,12 +127,13 @@ func (s *jobSync) countEnded() (release []*corev1.Pod, changed, full bool) {
 	return release, changed, false
 }
 
-// waitsForReplacement reports whether a failed pod keeps its finalizer until its index has another pod.
+// waitsForReplacement reports whether a failed pod must keep its finalizer until its index has a new pod.
 func (s *jobSync) waitsForReplacement(pod *corev1.Pod) bool {
 	return s.replaced != nil && s.replaced[indexOf(s.job, pod)] == pod
 }
 
-// announceEnd writes down what the Job's end will be, where that is done before pods are released.
+// addInterimCondition adds a FailureTarget or SuccessCriteriaMet condition, which records the Job's outcome before
+// finalizers are removed. It reports whether the status changed.
 func (s *jobSync) announceEnd() bool {
 	if s.finished == nil {
 		return false
@@ -151,7 +154,8 @@ func (s *jobSync) announceEnd() bool {
 	return false
 }
 
-// enactEnd finishes the Job, unless pods are uncounted or, where that is waited for, still end.
+// enactFinished sets the Job's terminal condition and reports whether it did. It waits while pods are uncounted or, in
+// newer releases, still terminating.
 func (s *jobSync) enactEnd() bool {
 	u := s.job.Status.UncountedTerminatedPods
 	if s.finished == nil || len(u.Succeeded)+len(u.Failed) > 0 || s.release.JobEndsLast && s.terminating > 0 {
@@ -176,7 +180,7 @@ func (s *jobSync) recordEnd() {
 	s.control.record(s.job, corev1.EventTypeWarning, s.finished.Reason, s.finished.Message, nil)
 }
 
-// save writes the status and goes on with what the API answered.
+// saveStatus writes the Job's status and continues with the object from the response.
 func (s *jobSync) save(p *sim.Proc) error {
 	updated, err := api.UpdateStatus(p, s.client, s.job.DeepCopy())
 	if err != nil {
@@ -189,7 +193,7 @@ func (s *jobSync) save(p *sim.Proc) error {
 	return nil
 }
 
-// removeFinalizers takes the finalizers off pods; those that lost theirs are no longer held.
+// removeFinalizers removes the tracking finalizer from pods and deletes their UIDs from held.
 func (s *jobSync) removeFinalizers(p *sim.Proc, pods []*corev1.Pod, held map[types.UID]bool) error {
 	cause, removing := s.kernel.Cause(), s.removing[s.key]
 	if removing == nil && len(pods) > 0 {
@@ -211,7 +215,7 @@ func (s *jobSync) removeFinalizers(p *sim.Proc, pods []*corev1.Pod, held map[typ
 	})
 	if err != nil {
 		if s.moveCounted(held) {
-			_ = s.save(p) // the first error counts
+			_ = s.save(p) // best effort: the earlier error is the one to return
 		}
 		return fmt.Errorf("tracking status: %w", err)
 	}
@@ -233,14 +237,14 @@ func (s *jobSync) failureCondition(reason, message string) *batchv1.JobCondition
 }
 
 func (s *jobSync) successCondition() *batchv1.JobCondition {
-	if !s.release.JobEndsLast { // and no success policies, which gave the condition a reason: both from v1.31
+	if !s.release.JobEndsLast { // before v1.31 there are also no success policies, which added the condition's reason
 		return s.newCondition(batchv1.JobComplete, "", "")
 	}
 	return s.newCondition(batchv1.JobSuccessCriteriaMet, batchv1.JobReasonCompletionsReached,
 		"Reached expected number of succeeded pods")
 }
 
-// failurePolicy returns the Job's pod failure policy, nil if it has none or the release knows none.
+// failurePolicy returns the Job's pod failure policy, or nil if it has none or the release does not support it.
 func (s *jobSync) failurePolicy() *batchv1.PodFailurePolicy {
 	if !s.release.JobFailurePolicy {
 		return nil
@@ -248,14 +252,14 @@ func (s *jobSync) failurePolicy() *batchv1.PodFailurePolicy {
 	return s.job.Spec.PodFailurePolicy
 }
 
-// podFailure says what a failed pod means.
+// podFailure is the result of matching a failed pod against a Job's pod failure policy.
 type podFailure struct {
-	endsJob   string // the message with which the Job fails, "" if it does not
+	endsJob   string // message with which the Job fails, or "" if it does not fail
 	endsIndex bool
 	counts    bool
 }
 
-// matchFailurePolicy finds the rule for a failed pod.
+// matchFailurePolicy applies the first rule of the pod failure policy that matches a failed pod.
 func (s *jobSync) matchFailurePolicy(pod *corev1.Pod) podFailure {
 	policy := s.failurePolicy()
 	if policy == nil {
@@ -319,7 +323,7 @@ func matchPodConditions(pod *corev1.Pod, want []batchv1.PodFailurePolicyOnPodCon
 	return nil
 }
 
-// with returns what is remembered after pods have newly succeeded and failed: a success forgets the failures before it.
+// with returns f updated for newly succeeded and failed pods. A success resets the failures that came before it.
 func (f jobFailures) with(succeeded, failed []*corev1.Pod) jobFailures {
 	lastSuccess := time.Time{}
 	for _, pod := range succeeded {
@@ -343,7 +347,8 @@ func (f jobFailures) with(succeeded, failed []*corev1.Pod) jobFailures {
 	return f
 }
 
-// remaining returns how long the next pod must wait: 10 s after the last failure, doubled with each one.
+// remaining returns the backoff left before the next pod may be created. The backoff is 10s from the last failure and
+// doubles with each failure.
 func (f jobFailures) remaining(now time.Time) time.Duration {
 	if f.count == 0 {
 		return 0
@@ -355,8 +360,8 @@ func (f jobFailures) remaining(now time.Time) time.Duration {
 	return max(f.last.Add(delay).Sub(now), 0)
 }
 
-// finishedAt is when a pod ended: when the last of its containers did, if all have; else when it stopped being ready,
-// when it was deleted, when it was made.
+// finishedAt returns when a pod finished. That is when its last container terminated, if all have. Otherwise it falls
+// back to when the pod became unready, was deleted or was created, in that order.
 func finishedAt(pod *corev1.Pod) time.Time {
 	last, all := time.Time{}, true
 	for i := range pod.Status.ContainerStatuses {

@@ -14,7 +14,7 @@ import (
 // Models kube-controller-manager's TTL-after-finished controller (pkg/controller/ttlafterfinished, v1.36): finished
 // Jobs are deleted after ttlSecondsAfterFinished.
 
-// ttlAfterFinished is the controller.
+// ttlAfterFinished is the controller that deletes finished Jobs once their TTL has expired.
 type ttlAfterFinished struct {
 	*manager
 	jobs  *controlplane.Informer[*batchv1.Job]
@@ -58,7 +58,7 @@ func (tc *ttlAfterFinished) sync(p *sim.Proc, key api.Key) error {
 		Preconditions: &metav1.Preconditions{UID: &fresh.UID}})
 }
 
-// waits reports whether a Job is not to go now, and sees to it that it is looked at when it is.
+// notExpired reports whether the Job must be kept. If its TTL is running, the Job is requeued for the expiry.
 func (tc *ttlAfterFinished) waits(job *batchv1.Job) bool {
 	ttl := job.Spec.TTLSecondsAfterFinished
 	if job.DeletionTimestamp != nil || ttl == nil || !jobFinished(job) {

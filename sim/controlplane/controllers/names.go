@@ -9,24 +9,24 @@ import (
 )
 
 // Models which controllers a kube-controller-manager runs: --controllers (controller-manager pkg/controller
-// IsControllerEnabled, cmd/kube-controller-manager/names, v1.36). Every release takes all names. Leaves out: the
-// controllers that approve kubelets' certificates, assign nodes their pod ranges and cache TTL, talk to a cloud, look
-// after devices, ServiceCIDRs, admission policies, trust bundles and storage versions, or delete unused tokens.
+// IsControllerEnabled, cmd/kube-controller-manager/names, v1.36). Every release accepts all names. Leaves out: the
+// controllers that approve kubelet certificates, assign pod CIDRs and cache TTLs to nodes, talk to a cloud provider,
+// delete unused tokens, or manage devices, ServiceCIDRs, admission policies, trust bundles and storage versions.
 
 type controller interface{ run() }
 
-// known is a controller that this process can run.
+// controllerDescriptor describes a controller that --controllers can name.
 type known struct {
-	name  string // with the one that it had before v1.28 behind a space, if that is another; "": it cannot be chosen
-	since int    // the first minor that runs it; 0: all do
-	// make is nil for one that is not modelled.
+	name  string // current name, then a space and the pre-v1.28 name if different; "" if it cannot be selected
+	since int    // first minor release that runs the controller; 0 means all releases
+	// construct creates the controller. It is nil if ksim does not model the controller.
 	make func(own *manager) controller
 }
 
-// offByDefault need to be named: '*' does not mean them.
+// disabledByDefault lists the controllers that '*' does not enable.
 var offByDefault = []string{"bootstrap-signer-controller", "token-cleaner-controller", "selinux-warning-controller"}
 
-// controllers makes the controllers that are wanted and starts the informers that they want.
+// controllers creates the enabled controllers and starts their informers.
 func (m *manager) controllers() []controller {
 	var all []controller
 	for _, k := range m.known(newServicePods(m), m.withClient(m.options.RateLimit)) {
@@ -46,12 +46,13 @@ func (m *manager) controllers() []controller {
 
 func (k known) isCalled(name string) bool { return slices.Contains(strings.Fields(k.name), name) }
 
-// notModelled is the line in the log about a controller that --controllers asks for in vain.
+// unmodeledLogEntry is the log line for a controller that --controllers enables but ksim does not model.
 type notModelled string
 
 func (name notModelled) String() string { return "ksim does not model the " + string(name) }
 
-// checkControllers refuses names that no controller has (KubeControllerManagerOptions.Validate).
+// checkControllers returns an error if --controllers names an unknown controller
+// (KubeControllerManagerOptions.Validate).
 func (o *Options) checkControllers(release *api.Release) error {
 	all := (&manager{release: release, options: o}).known(nil, nil)
 	for _, word := range o.Controllers {
@@ -63,7 +64,7 @@ func (o *Options) checkControllers(release *api.Release) error {
 	return nil
 }
 
-// wants reports whether --controllers names a controller.
+// isControllerEnabled reports whether --controllers enables the controller with the given space-separated names.
 func (o *Options) wants(names string) bool {
 	both, star := strings.Fields(names), false
 	if len(both) == 0 {
@@ -79,6 +80,7 @@ func (o *Options) wants(names string) bool {
 	return star && !slices.Contains(offByDefault, both[0])
 }
 
+// firstMinorIf returns a controllerDescriptor.firstMinor value that enables a controller only if supported is true.
 func (m *manager) since(fact bool) int {
 	if fact {
 		return 0
@@ -86,13 +88,13 @@ func (m *manager) since(fact bool) int {
 	return m.release.Minor + 1
 }
 
-// known lists all controllers, in the order in which they start. services and nodes are what some of them share.
+// knownControllers returns all controllers in start order. services and nodes hold state that several of them share.
 func (m *manager) known(services *servicePods, nodes *manager) []known {
 	limit := m.options.RateLimit
 	return slices.Concat([]known{
 		{"node-lifecycle-controller nodelifecycle", 0, func(*manager) controller { return newNodeLifecycle(nodes) }},
 		{"taint-eviction-controller", 0, func(own *manager) controller {
-			if !m.release.SeparateTaintEviction { // up to v1.28 a part of the node lifecycle controller
+			if !m.release.SeparateTaintEviction { // up to v1.28, taint eviction is part of the node lifecycle controller and shares its client
 				own = nodes
 			}
 			return newTaintEviction(own)
@@ -109,10 +111,10 @@ func (m *manager) known(services *servicePods, nodes *manager) []known {
 			func(own *manager) controller { return newVolumeController(own) }},
 		{"persistentvolume-attach-detach-controller attachdetach", 0,
 			func(own *manager) controller { return newAttachDetach(own) }},
-		{"", 0, func(own *manager) controller { return newCSIAttacher(own) }}, // a program of the drivers
+		{"", 0, func(own *manager) controller { return newCSIAttacher(own) }}, // upstream, this runs as part of each CSI driver
 		{"pod-garbage-collector-controller podgc", 0, func(own *manager) controller { return newPodGC(own) }},
 		{"serviceaccount-controller serviceaccount", 0, newServiceAccountController},
-		{"namespace-controller namespace", 0, func(*manager) controller { // app/core.go: it asks for much
+		{"namespace-controller namespace", 0, func(*manager) controller { // namespace deletion needs a much higher rate limit (app/core.go)
 			return newNamespaceController(m.withClient(limit.Times(20, 100)))
 		}},
 		{"endpoints-controller endpoint", 0,
@@ -140,9 +142,9 @@ func (m *manager) known(services *servicePods, nodes *manager) []known {
 			func(own *manager) controller { return newCertificateCleaner(own) }},
 		{"token-cleaner-controller tokencleaner", 0, func(own *manager) controller { return newTokenCleaner(own) }},
 		{"garbage-collector-controller garbagecollector", 0, func(*manager) controller {
-			return newGarbageCollector(m.withClient(limit.Times(2, 1))) // app/core.go: each deletion takes two requests
+			return newGarbageCollector(m.withClient(limit.Times(2, 1))) // double the rate, because each deletion takes two requests (app/core.go)
 		}},
-		// These share the informers that the garbage collector has made.
+		// The following controllers share informers created by the garbage collector.
 		{"horizontal-pod-autoscaler-controller horizontalpodautoscaling", 0,
 			func(own *manager) controller { return newHPAController(own, services.podsByNS) }},
 		{"clusterrole-aggregation-controller clusterrole-aggregation", 0, newRoleAggregation},
@@ -152,11 +154,11 @@ func (m *manager) known(services *servicePods, nodes *manager) []known {
 	}, unmodelled)
 }
 
-// unmodelled are the other controllers. API servers warn of objects that wait for one of them: see Resource.Warning in
-// sim/api, and Unattended in sim/api/warnings.
+// unmodeledControllers lists the controllers that ksim does not model. The API server warns about objects that depend
+// on one of them; see Resource.Warning in sim/api and Unattended in sim/api/warnings.
 var unmodelled = []known{
-	{name: "certificatesigningrequest-approving-controller csrapproving"}, // kubelets do not ask for certificates
-	{name: "node-ipam-controller nodeipam"},                               // a kubelet registers with its range
+	{name: "certificatesigningrequest-approving-controller csrapproving"}, // simulated kubelets do not request certificates
+	{name: "node-ipam-controller nodeipam"},                               // simulated kubelets register with their pod CIDR already set
 	{name: "ttl-controller ttl"},
 	{name: "service-lb-controller service"},
 	{name: "node-route-controller route"},

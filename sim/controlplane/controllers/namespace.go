@@ -12,18 +12,20 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models kube-controller-manager's namespace controller (pkg/controller/namespace, v1.36), with the conditions that
-// list the remaining objects, and the default ServiceAccount of a namespace (pkg/controller/serviceaccount). Leaves
-// out: tokens, discovery of resources and its failures.
+// Models kube-controller-manager's namespace controller (pkg/controller/namespace, v1.36): namespace deletion, the
+// conditions that list the remaining objects, and each namespace's default ServiceAccount
+// (pkg/controller/serviceaccount). Leaves out: tokens, resource discovery and its failures.
 
 const (
-	// pkg/controller/namespace namespaceDeletionGracePeriod.
+	// namespaceDeletionGrace is the delay before a terminating namespace is processed (pkg/controller/namespace
+	// namespaceDeletionGracePeriod).
 	namespaceDeletionGrace = 5 * time.Second
-	// pkg/controller/namespace/deletion finalizerEstimateSeconds.
+	// finalizerEstimate is the assumed time until an object's finalizers are removed (pkg/controller/namespace/deletion
+	// finalizerEstimateSeconds).
 	finalizerEstimate = 15 * time.Second
 )
 
-// namespaceController is the controller.
+// namespaceController deletes the contents of terminating namespaces.
 type namespaceController struct {
 	*manager
 	namespaces *controlplane.Informer[*corev1.Namespace]
@@ -41,7 +43,8 @@ func newNamespaceController(m *manager) *namespaceController {
 	return nm
 }
 
-// enqueue leaves other API servers time to see that the namespace is going before its contents are deleted.
+// enqueue queues a terminating namespace after a delay, so that all API servers see it as terminating before its
+// contents are deleted.
 func (nm *namespaceController) enqueue(ns *corev1.Namespace) {
 	if ns.DeletionTimestamp != nil {
 		nm.queue.AddAfter(ns.Name, namespaceDeletionGrace)
@@ -54,7 +57,7 @@ func (nm *namespaceController) run() {
 	}, nm.namespaces)
 }
 
-// newServiceAccountController makes the controller that gives each namespace the ServiceAccount default.
+// newServiceAccountController returns the controller that creates the "default" ServiceAccount in each namespace.
 func newServiceAccountController(m *manager) controller {
 	c := newSimple(m, "serviceaccount")
 	namespaces := informerFor[*corev1.Namespace](m, api.Namespaces)
@@ -80,7 +83,8 @@ func newServiceAccountController(m *manager) controller {
 	return c
 }
 
-// remaining is the error of a namespace that still has contents, with how long they may take.
+// contentRemainingError reports that a namespace still contains objects, with an estimate of how long their deletion
+// will take.
 type remaining struct{ estimate time.Duration }
 
 func (e *remaining) Error() string {

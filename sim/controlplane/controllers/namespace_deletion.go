@@ -13,20 +13,19 @@ import (
 	"ksim/sim/api"
 )
 
-// Models pkg/controller/namespace/deletion, v1.36: a namespace's contents are deleted, from v1.33 on its pods first,
-// and its finalizer is removed when nothing is left. Resources are processed in a fixed order; upstream uses the random
-// order of a map.
+// Models namespace deletion (pkg/controller/namespace/deletion, v1.36): the namespace's contents are deleted, pods
+// first since v1.33, and its finalizer is removed when nothing is left. Resources are processed in a fixed order,
+// whereas upstream iterates over a map.
 
-// leftovers is what a pass over a namespace has not got rid of.
+// remainingContent describes what is left in a namespace after a deletion pass.
 type leftovers struct {
-	estimate   time.Duration  // how long pods may take, 0: their grace is over
-	objects    map[string]int // by resource, as in pods.
+	estimate   time.Duration  // how long pods may take to terminate; 0 if their grace period is over
+	objects    map[string]int // number of remaining objects, by "resource.group"
 	finalizers map[string]int
 	failures   []string
 }
 
-// deleteNamespace deletes everything in a namespace that is being deleted, and takes its finalizer off when nothing
-// is left.
+// deleteNamespace deletes everything in a terminating namespace and removes its finalizer when nothing is left.
 func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 	if _, ok := nm.namespaces.Named("", name); !ok {
 		return nil
@@ -58,7 +57,8 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 	return err
 }
 
-// deleteContent deletes what is in a namespace. It reports whether only pods were deleted, because some remain.
+// deleteContent deletes the objects in a namespace. It reports whether it stopped after the pods because some of them
+// remain.
 func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, left *leftovers) (podsFirst bool) {
 	cause := nm.kernel.Cause()
 	ordered := nm.release.OrderedNamespaceDeletion
@@ -69,7 +69,7 @@ func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, 
 		}
 	}
 	resources, err := nm.discover(p)
-	if err != nil { // what is known is deleted all the same
+	if err != nil { // delete the known resources even if discovery failed
 		left.failures = append(left.failures, err.Error())
 	}
 	for _, resource := range resources {
@@ -81,7 +81,7 @@ func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, 
 	return false
 }
 
-// discover returns the resources that a namespace may hold objects of: those of the release, and custom ones.
+// discover returns all namespaced resources, both built-in and custom.
 func (nm *namespaceController) discover(p *sim.Proc) ([]*api.Resource, error) {
 	var all []*api.Resource
 	for _, resource := range api.Resources() {
@@ -98,7 +98,7 @@ func (nm *namespaceController) discover(p *sim.Proc) ([]*api.Resource, error) {
 	return all, err
 }
 
-// deleteAll deletes the objects of one resource in a namespace and notes what is left.
+// deleteAll deletes all objects of one resource in a namespace and records in left what remains.
 func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, resource *api.Resource, left *leftovers) {
 	cause := nm.kernel.Cause()
 	items, err := nm.contents(p, ns, resource)
@@ -154,7 +154,8 @@ func (nm *namespaceController) contents(p *sim.Proc, ns *corev1.Namespace, r *ap
 	return list.Items, nil
 }
 
-// estimate is how long the pods among objects may take to end, 0 when that time has passed since the deletion.
+// estimate returns how long the pods among objects may take to terminate, or 0 if that time has passed since the
+// namespace was deleted.
 func (nm *namespaceController) estimate(ns *corev1.Namespace, objects []api.Object) time.Duration {
 	longest := time.Duration(0)
 	for _, obj := range objects {
@@ -169,8 +170,8 @@ func (nm *namespaceController) estimate(ns *corev1.Namespace, objects []api.Obje
 	return longest
 }
 
-// noteLeftovers brings the namespace's conditions up to date (status_condition_utils.go). While pods are waited for,
-// nothing is said of what remains.
+// updateConditions updates the namespace's deletion conditions (status_condition_utils.go). Remaining content is not
+// reported while the controller is waiting for pods.
 func (nm *namespaceController) noteLeftovers(p *sim.Proc, ns *corev1.Namespace, left *leftovers,
 	podsFirst bool) (*corev1.Namespace, error) {
 	if !nm.release.NamespaceConditions {
@@ -237,7 +238,7 @@ func setNamespaceCondition(status *corev1.NamespaceStatus, c corev1.NamespaceCon
 	return true
 }
 
-// counted writes numbers of things, sorted.
+// formatCounts formats each name and count with format and returns the results, sorted and comma-separated.
 func counted(numbers map[string]int, format string) string {
 	var all []string
 	for name, n := range numbers { // any order: sorted below

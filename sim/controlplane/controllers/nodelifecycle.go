@@ -16,65 +16,66 @@ import (
 )
 
 // Models kube-controller-manager's node lifecycle controller
-// (pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.36, and what differs back to v1.11):
-// monitorNodeHealth, both kinds of taints, marking pods not ready, eviction by pod-eviction-timeout. Leaves out:
-// reconciliation of the beta labels.
+// (pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.36, with the differences back to v1.11):
+// monitorNodeHealth, NoSchedule and NoExecute taints, marking pods not ready, and eviction after
+// --pod-eviction-timeout. Leaves out: reconciliation of the beta labels.
 
 const (
-	// nodelifecycle/scheduler NodeHealthUpdateRetry and retrySleepTime.
+	// Retry count and delay for updating a node's health (nodelifecycle/scheduler NodeHealthUpdateRetry and
+	// retrySleepTime).
 	healthUpdateTries = 5
 	healthUpdateRetry = 20 * time.Millisecond
-	// nodelifecycle nodeUpdateWorkerSize and podUpdateWorkerSize.
+	// Number of workers for node and pod updates (nodelifecycle nodeUpdateWorkerSize and podUpdateWorkerSize).
 	nodeWorkers = 8
 	podWorkers  = 4
-	// passTime is how long a pass over the nodes takes. The next begins a period after its end, and so a grace period
-	// that is a multiple of the period has passed at the very tick that many periods after the heartbeat was seen:
-	// Unknown was measured 50.3 to 55.1 s after the last renewal. chosen.
+	// monitorPassDuration is an estimate of how long one pass over the nodes takes; not measured. The next pass starts
+	// one period after the previous one ends, so a grace period of n periods has expired by the nth pass after a
+	// heartbeat was seen. This matches real clusters, where nodes became Unknown 50.3s to 55.1s after the last renewal.
 	passTime = time.Millisecond
 )
 
-// nodeLifecycle is the controller.
+// nodeLifecycleController monitors node heartbeats, and taints unhealthy nodes or evicts their pods.
 type nodeLifecycle struct {
 	*manager
 	events         *controlplane.Recorder
 	health         map[string]*nodeHealth
-	places         []*nodeHealth // in the order of nodes, as they were last looked at
+	places         []*nodeHealth // entries of health, cached by the node's position in the informer's store
 	zones          []*zone
 	zoneOf         map[string]*zone
 	nodeQueue      *controlplane.WorkQueue[string]
 	podQueue       *controlplane.WorkQueue[api.Key]
-	registered     int             // how many nodes are
-	retry          map[string]bool // nodes whose pods could not all be marked
-	generation     int             // of the tick, to find nodes that are gone
+	registered     int             // number of nodes registered with the controller
+	retry          map[string]bool // nodes on which some pods could not be marked not ready
+	generation     int             // number of the current monitoring pass, used to detect deleted nodes
 	tainting       taintingPass
-	evictByTimeout bool // --pod-eviction-timeout decides, not taints
+	evictByTimeout bool // evict after --pod-eviction-timeout instead of by taints
 }
 
-// nodeHealth is what the controller remembers of a node, also of one that was deleted. All times are its own clock's:
-// what the kubelet writes is only compared with what it wrote before.
+// nodeHealth is the controller's record of a node. It is kept even after the node is deleted. Timeouts use the
+// controller's own clock; timestamps from the kubelet are compared only with each other.
 type nodeHealth struct {
 	name            string
-	node            *corev1.Node // the last state that was looked at
-	excluded        bool         // node is excluded from disruption checks
-	zone            *zone        // nil: it is not registered
-	known           bool         // it was looked at
-	probe           sim.Time     // when a new heartbeat was last seen
+	node            *corev1.Node // the Node object as last inspected
+	excluded        bool         // the node is excluded from disruption checks
+	zone            *zone        // nil if the node is not registered
+	known           bool         // the node has been inspected at least once
+	probe           sim.Time     // when a new heartbeat was last observed
 	readyTransition sim.Time
-	ready           readyCondition // of the last state, saved
+	ready           readyCondition // saved Ready condition of the last observed status
 	hasReady        bool
-	lease           *coordinationv1.Lease // that was looked at last
-	renewed         time.Time             // renewTime of the lease that counted last; zero: none has since the last status
-	deleted         sim.EventID           // that its object was deleted
-	setBack         bool                  // the lease bears an older time than the one that counted last
-	heartbeat       sim.EventID           // the write that was the last heartbeat
-	lost            sim.EventID           // that it is not Ready, if this controller has said so
-	queuedBy        sim.EventID           // what put it into the taint queue, and when
+	lease           *coordinationv1.Lease // the Lease as last inspected
+	renewed         time.Time             // renewTime of the last Lease accepted as a heartbeat; zero if none since the last status update
+	deleted         sim.EventID           // trace event of the Node's deletion
+	setBack         bool                  // the Lease's renewTime is older than the last accepted one
+	heartbeat       sim.EventID           // trace event of the last heartbeat's write
+	lost            sim.EventID           // the NodeNotReady trace event, if this controller has emitted one
+	queuedBy        sim.EventID           // trace event that caused the node to be queued for eviction
 	queuedAt        sim.Time
-	evicted         bool // its pods were deleted, by --pod-eviction-timeout
+	evicted         bool // the node's pods were deleted after --pod-eviction-timeout
 	seenIn          int
 }
 
-// readyCondition is what is compared of a Ready condition.
+// readyCondition holds the fields of a node's Ready condition that the controller compares.
 type readyCondition struct {
 	status     corev1.ConditionStatus
 	heartbeat  time.Time
@@ -123,7 +124,7 @@ func (nc *nodeLifecycle) run() {
 	}, nc.leases, nc.nodes, nc.pods, nc.daemonSets)
 }
 
-// monitorNodeHealth is one tick. Only nodes that something is to be done about cost more than a few comparisons.
+// monitorNodeHealth runs one monitoring pass over all nodes. Healthy, unchanged nodes cost only a few comparisons.
 func (nc *nodeLifecycle) monitorNodeHealth(p *sim.Proc) {
 	tick := nc.kernel.Cause()
 	nc.generation++
@@ -147,7 +148,7 @@ func (nc *nodeLifecycle) monitorNodeHealth(p *sim.Proc) {
 		node := nc.nodes.At(i)
 		h := nc.healthOf(i)
 		if h == nil {
-			continue // it appeared while others were registered: the next tick's
+			continue // the node appeared during registration; the next pass handles it
 		}
 		if h.node == node && nc.unremarkable(h) {
 			h.zone.count(h.excluded, true)
@@ -161,12 +162,12 @@ func (nc *nodeLifecycle) monitorNodeHealth(p *sim.Proc) {
 	nc.handleDisruption(p)
 }
 
-// inParallel calls fn for each node, nodeWorkers of them at a time.
+// inParallel calls fn for each node in work, with up to nodeWorkers calls at a time.
 func (nc *nodeLifecycle) inParallel(p *sim.Proc, work []*nodeHealth, fn func(*sim.Proc, *nodeHealth)) {
 	cause := nc.kernel.Cause()
 	next := 0
 	_, _ = controlplane.Parallel(p, min(nodeWorkers, len(work)), func(p *sim.Proc,
-		_ int) error { // cannot fail: fn has no error
+		_ int) error { // the workers never return an error
 		for next < len(work) {
 			h := work[next]
 			next++
@@ -177,8 +178,8 @@ func (nc *nodeLifecycle) inParallel(p *sim.Proc, work []*nodeHealth, fn func(*si
 	})
 }
 
-// unremarkable reports whether the node, which has not changed since the last tick, is Ready, has a live heartbeat and
-// none of our taints: nothing is to be done. It notes a new heartbeat.
+// needsNoUpdate reports whether a node that is unchanged since the last pass is Ready, untainted and has a recent
+// heartbeat. As a side effect, it records any new heartbeat.
 func (nc *nodeLifecycle) unremarkable(h *nodeHealth) bool {
 	if !h.hasReady || h.ready.status != corev1.ConditionTrue || len(h.node.Spec.Taints) > 0 || nc.retry[h.name] ||
 		nc.evictByTimeout {
@@ -188,7 +189,8 @@ func (nc *nodeLifecycle) unremarkable(h *nodeHealth) bool {
 	return nc.kernel.Now() <= h.probe.Add(nc.options.NodeMonitorGracePeriod) && !h.zone.queue.has(h.name)
 }
 
-// healthOf returns what is remembered of the i-th node, nil if nothing is. It mostly lies where it did last time.
+// healthOf returns the record of the i-th node in the store, or nil. Positions rarely change, so it usually avoids a
+// map lookup.
 func (nc *nodeLifecycle) healthOf(i int) *nodeHealth {
 	name := nc.nodes.At(i).Name
 	if i >= len(nc.places) {
@@ -200,7 +202,7 @@ func (nc *nodeLifecycle) healthOf(i int) *nodeHealth {
 	return nc.places[i]
 }
 
-// classify finds nodes that are new, for which it returns true, and zones that are.
+// classify updates the zone of the i-th node and reports whether the node is new to the controller.
 func (nc *nodeLifecycle) classify(i int) (added bool) {
 	node, h := nc.nodes.At(i), nc.healthOf(i)
 	if h == nil {
@@ -219,8 +221,8 @@ func (nc *nodeLifecycle) classify(i int) (added bool) {
 	return false
 }
 
-// registerAdded introduces new nodes: that takes their NoExecute taints off, also of one that the controller before
-// this one had tainted. The patience of pods there starts anew.
+// registerAdded registers new nodes. This removes their NoExecute taints, even those added by a previous leader, so the
+// tolerationSeconds of their pods start over.
 func (nc *nodeLifecycle) registerAdded(p *sim.Proc) {
 	for i := 0; i < nc.nodes.Len(); i++ {
 		node := nc.nodes.At(i)
@@ -240,8 +242,8 @@ func (nc *nodeLifecycle) registerAdded(p *sim.Proc) {
 	}
 }
 
-// forgetDeleted ends the registration of nodes that are gone. What is known of their health stays, as upstream keeps
-// it: a node that is made anew under the same name goes on with it.
+// forgetDeleted unregisters deleted nodes. As upstream, their health records are kept, so a node recreated with the
+// same name inherits the old record.
 func (nc *nodeLifecycle) forgetDeleted() {
 	var gone []string
 	for name, h := range nc.health { // any order: sorted below
@@ -260,7 +262,7 @@ func (nc *nodeLifecycle) forgetDeleted() {
 	}
 }
 
-// updateNode does what a tick does with one node.
+// updateNode updates the health of one node during a monitoring pass, and starts or cancels eviction as needed.
 func (nc *nodeLifecycle) updateNode(p *sim.Proc, h *nodeHealth) {
 	cause := nc.kernel.Cause()
 	var observed, current *corev1.NodeCondition
@@ -275,7 +277,7 @@ func (nc *nodeLifecycle) updateNode(p *sim.Proc, h *nodeHealth) {
 		}
 		fresh, err := api.GetObject[*corev1.Node](p, nc.client, "", node.Name)
 		if err != nil {
-			return // skipping: no pods will be evicted
+			return // skip the node; none of its pods are evicted in this pass
 		}
 		node = fresh
 		p.Sleep(healthUpdateRetry)
@@ -308,8 +310,8 @@ func (nc *nodeLifecycle) updateNode(p *sim.Proc, h *nodeHealth) {
 	delete(nc.retry, h.name)
 }
 
-// tryUpdateNodeHealth compares the node with what is remembered of it, and sets its conditions to Unknown when no new
-// heartbeat was seen for the grace period. It returns the Ready condition before and after.
+// tryUpdateNodeHealth compares node with its saved health and sets its conditions to Unknown if no heartbeat was
+// observed within the grace period. It returns the Ready condition before and after.
 func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *corev1.Node) (observed,
 	current *corev1.NodeCondition, err error) {
 	now := nc.kernel.Now()
@@ -317,7 +319,7 @@ func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *c
 	grace := nc.options.NodeMonitorGracePeriod
 	observed = current
 	if current == nil {
-		// It never posted a status: it gets the start-up grace from its creation on.
+		// The node has never posted a status, so the startup grace period applies, starting at its creation.
 		observed = &corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionUnknown,
 			LastHeartbeatTime: node.CreationTimestamp, LastTransitionTime: node.CreationTimestamp}
 		grace = nc.options.NodeStartupGracePeriod
@@ -327,9 +329,9 @@ func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *c
 	}
 	if now <= h.probe.Add(grace) || current != nil && current.Status == corev1.ConditionUnknown ||
 		nc.kernel.Broken("node monitor") {
-		return observed, current, nil // heard of lately, or known to be silent
+		return observed, current, nil // the node sent a recent heartbeat or is already Unknown
 	}
-	copied := *node // its status is all that is written
+	copied := *node // a shallow copy suffices, because only the status is written
 	copied.Status.Conditions = slices.Clone(node.Status.Conditions)
 	setUnknown(&copied, nc.now())
 	current = nodeCondition(&copied, corev1.NodeReady)
@@ -351,9 +353,9 @@ func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *c
 	return observed, current, nil
 }
 
-// observeStatus notes a heartbeat by node status: its time is only compared with the one before. A new one makes the
-// record anew, without the Lease that counted last: unless a newer one counts now, which it sees to and reports, that
-// one counts once more in the next tick.
+// observeStatus records a heartbeat sent as a node status update, and reports whether there was a new one. A new
+// heartbeat also checks the Lease and, unless the Lease is newer, forgets it, so that the same Lease counts as a
+// heartbeat again in the next pass.
 func (nc *nodeLifecycle) observeStatus(h *nodeHealth, node *corev1.Node, current *corev1.NodeCondition) (anew bool) {
 	now := nc.kernel.Now()
 	first, had := !h.known, h.hasReady
@@ -377,7 +379,7 @@ func (nc *nodeLifecycle) observeStatus(h *nodeHealth, node *corev1.Node, current
 	return true
 }
 
-// virtual is when the machine's clock showed t.
+// toSimTime converts a reading of the machine's wall clock to simulation time.
 func (nc *nodeLifecycle) virtual(t time.Time) sim.Time {
 	return nc.kernel.Now().Add(-nc.process.Machine().Clock().Now().Sub(t))
 }
@@ -386,7 +388,7 @@ func readyOf(c *corev1.NodeCondition) readyCondition {
 	return readyCondition{c.Status, c.LastHeartbeatTime.Time, c.LastTransitionTime.Time}
 }
 
-// observeLease notes a heartbeat by Lease, and reports it: its renewTime has moved forward.
+// observeLease records a heartbeat if the node's Lease has a newer renewTime, and reports whether it did.
 func (nc *nodeLifecycle) observeLease(h *nodeHealth) bool {
 	lease, ok := nc.leases.Named(corev1.NamespaceNodeLease, h.name)
 	if !ok || lease == h.lease {
@@ -402,8 +404,8 @@ func (nc *nodeLifecycle) observeLease(h *nodeHealth) bool {
 	return true
 }
 
-// silence returns, for the trace, why no heartbeat of a node that counts has come since the last one: the controller
-// does not know that and does nothing by it.
+// missedHeartbeatCause returns the trace event that explains why a node's heartbeats stopped. It is used only for
+// tracing and never affects the controller's decisions.
 func (nc *nodeLifecycle) silence(h *nodeHealth) sim.EventID {
 	m := nc.process.Machine().Datacenter().Machine(h.name)
 	if m == nil {
@@ -419,7 +421,7 @@ func (nc *nodeLifecycle) silence(h *nodeHealth) sim.EventID {
 	return cmp.Or(m.Absent("kubelet", since), nc.process.Hindered(since), h.heartbeat)
 }
 
-// recordNotReady tells that a node was lost, and why.
+// recordNotReady records a NodeNotReady Event and a trace event with its cause.
 func (nc *nodeLifecycle) recordNotReady(h *nodeHealth, current *corev1.NodeCondition) {
 	message := fmt.Sprintf("Node %s status is now: NodeNotReady", h.name)
 	trace := sim.Event{Level: sim.Story, Object: nodeObject(h.name), Details: sim.Details{How: "Reported"}}
@@ -440,15 +442,15 @@ func (nc *nodeLifecycle) recordNotReady(h *nodeHealth, current *corev1.NodeCondi
 	nc.kernel.Because(h.lost)
 }
 
-// recordNode writes an event about a node, as a detail of the trace.
+// recordNode records an Event about a node, with a Detail-level trace event.
 func (nc *nodeLifecycle) recordNode(name, reason, message string) {
 	node, _ := nc.nodes.Named("", name)
 	nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(name, node), Reason: reason,
 		Message: message, Trace: sim.Event{Level: sim.Detail}})
 }
 
-// markPodsNotReady sets the Ready condition of pods on a lost node to False; nothing else of them changes. It reports
-// whether all could be written.
+// markPodsNotReady sets the Ready condition of pods on a lost node to False and leaves the rest of their status
+// unchanged. It reports whether all updates succeeded.
 func (nc *nodeLifecycle) markPodsNotReady(p *sim.Proc, pods []*corev1.Pod, node string) bool {
 	cause := nc.kernel.Cause()
 	marked := 0

@@ -14,28 +14,28 @@ import (
 	"ksim/sim/api"
 )
 
-// A status that arrives alone makes the controller's record anew, without the Lease: that one counts as news in the
-// next tick, so a node that dies after such a status is noticed up to five seconds later.
+// A status update without a Lease renewal makes the controller forget the Lease, so the old Lease counts as a heartbeat
+// again in the next pass. A node that dies after such an update is detected up to five seconds later.
 func TestLeaseCountsOnceMoreAfterAStatus(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	b.addNodes(4)
 	b.start()
 	b.at(30 * time.Second)
 	b.kubelet["n1"].Kill("crash")
-	b.at(37 * time.Second) // the Lease is old news by now
+	b.at(37 * time.Second) // the controller has seen the last Lease renewal by now
 	node := b.node("n1").DeepCopy()
 	stamp := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
 	for i := range node.Status.Conditions {
 		node.Status.Conditions[i].LastHeartbeatTime = stamp
 	}
 	b.server.Put(node)
-	seen := 40 * time.Second // the tick that sees it
+	seen := 40 * time.Second // the monitoring pass that sees the status update
 	unknown := b.when(3*time.Minute, "Unknown", func() bool { return ready(b.node("n1")) == corev1.ConditionUnknown })
 	assert.InDelta(t, 55, (unknown - seen).Seconds(), 0.2, "50 s after the tick after that")
 }
 
-// What the controller knows of a deleted node's health stays: one that is made anew by hand under its name, and posts
-// nothing, has no start-up grace left.
+// The controller keeps the health record of a deleted node. A node that is manually recreated with the same name and
+// posts no status therefore gets no startup grace period.
 func TestNodeMadeAnewGoesOnWithTheOldOnesHealth(t *testing.T) {
 	b := newBench(t, 2, "v1.36")
 	b.addNodes(4)
@@ -52,7 +52,7 @@ func TestNodeMadeAnewGoesOnWithTheOldOnesHealth(t *testing.T) {
 			CreationTimestamp: stamp}})
 	}
 	add("n1")
-	add("n9") // nobody has ever heard of it
+	add("n9") // a node that the controller has never seen
 	lost := func(name string) func() bool {
 		return func() bool { c := nodeCondition(b.node(name), corev1.NodeReady); return c != nil }
 	}
@@ -60,7 +60,7 @@ func TestNodeMadeAnewGoesOnWithTheOldOnesHealth(t *testing.T) {
 	assert.InDelta(t, 242.5, b.when(5*time.Minute, "n9", lost("n9")).Seconds(), 3)
 }
 
-// Taints are added behind those that are there; one that is there gets a new time.
+// New taints are appended after the existing ones. A taint that already exists gets a new timestamp.
 func TestTaintsAreAppended(t *testing.T) {
 	b := newBench(t, 3, "v1.36")
 	b.addNodes(4)
@@ -79,7 +79,7 @@ func TestTaintsAreAppended(t *testing.T) {
 		"node.kubernetes.io/unreachable:NoExecute"}, got)
 }
 
-// Which nodes are not counted in their zone: by label from v1.19 on, by the name master up to v1.20.
+// Nodes are excluded from their zone's counts by label since v1.19, and by a master-like name up to v1.20.
 func TestWhoIsExcludedFromDisruption(t *testing.T) {
 	label := map[string]string{"node.kubernetes.io/exclude-disruption": ""}
 	for _, c := range []struct {
@@ -98,9 +98,9 @@ func TestWhoIsExcludedFromDisruption(t *testing.T) {
 	}
 }
 
-// Up to v1.18 a taint that somebody takes off a lost node stays off; then the controller puts it on again.
+// Up to v1.18, a taint that is manually removed from a lost node stays removed. Later releases add it again.
 func TestTaintTakenOffALostNodeComesBack(t *testing.T) {
-	for version, back := range map[string]bool{"v1.18": false, "v1.19": true, "v1.36": true} { // any order: separate runs
+	for version, back := range map[string]bool{"v1.18": false, "v1.19": true, "v1.36": true} { // any order: the runs are independent
 		b := newBench(t, 4, version)
 		b.addNodes(4)
 		b.start()
@@ -116,7 +116,7 @@ func TestTaintTakenOffALostNodeComesBack(t *testing.T) {
 	}
 }
 
-// A condition DisruptionTarget that no deletion followed is taken back after two minutes.
+// A DisruptionTarget condition is reset after two minutes if the pod was not deleted.
 func TestStaleDisruptionTargetIsTakenBack(t *testing.T) {
 	b := newBench(t, 5, "v1.36")
 	b.addNodes(1)
@@ -133,7 +133,7 @@ func TestStaleDisruptionTargetIsTakenBack(t *testing.T) {
 	assert.Equal(t, corev1.ConditionFalse, target())
 }
 
-// Labels decide whose a pod is: one that loses them is released and replaced, an orphan that has them is adopted.
+// Labels determine pod ownership: a pod that stops matching is released and replaced, and a matching orphan is adopted.
 func TestReplicaSetReleasesAndAdopts(t *testing.T) {
 	b := newBench(t, 6, "v1.36")
 	nodes := b.addNodes(2)
@@ -158,7 +158,7 @@ func TestReplicaSetReleasesAndAdopts(t *testing.T) {
 	}
 }
 
-// While an old ReplicaSet's status still counts pods that it was told to delete, no more of them are taken away.
+// An old ReplicaSet is not scaled down further while its status still counts pods that are being deleted.
 func TestRolloutWaitsForTheStatusOfAScaledDownSet(t *testing.T) {
 	b := newBench(t, 7, "v1.36")
 	b.start()
@@ -172,7 +172,7 @@ func TestRolloutWaitsForTheStatusOfAScaledDownSet(t *testing.T) {
 	r := &rollout{deploymentController: &deploymentController{manager: &manager{release: b.release}},
 		d:   &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &four}},
 		new: set(2, 2), old: []*appsv1.ReplicaSet{set(3, 4)}}
-	changed, err := r.reconcileOld(nil) // any write would need a process
+	changed, err := r.reconcileOld(nil) // a nil process is safe, because no write is expected
 	assert.False(t, changed)
 	assert.NoError(t, err)
 }

@@ -10,12 +10,12 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models how the node lifecycle controller handles single pods (pkg/controller/nodelifecycle podUpdated and processPod,
-// v1.36; DeletePods of pkg/controller/util/node, K@1.12, K@1.20): those that come to a lost node late are marked, and,
-// in releases without taint based eviction or with --enable-taint-manager=false, a lost node's pods are deleted by
-// --pod-eviction-timeout.
+// Models how the node lifecycle controller handles individual pods (pkg/controller/nodelifecycle podUpdated and
+// processPod, v1.36; DeletePods of pkg/controller/util/node, K@1.12, K@1.20): pods bound to a node that is already lost
+// are marked not ready. In releases without taint-based eviction, or with --enable-taint-manager=false, a lost node's
+// pods are deleted after --pod-eviction-timeout.
 
-// podUpdated looks at pods that are bound to a node that is lost already.
+// podUpdated queues a pod that has just been bound to a node that is not Ready.
 func (nc *nodeLifecycle) podUpdated(old, pod *corev1.Pod) {
 	if pod.Spec.NodeName != "" && (old == nil || old.Spec.NodeName != pod.Spec.NodeName) {
 		if h := nc.health[pod.Spec.NodeName]; h != nil && h.hasReady && h.ready.status != corev1.ConditionTrue {
@@ -50,16 +50,18 @@ func (nc *nodeLifecycle) processPod(p *sim.Proc, key api.Key) error {
 	return nil
 }
 
-// timedOut reports whether the pods of a node that has that Ready status have waited for --pod-eviction-timeout.
+// timedOut reports whether a node with the given Ready status has been unhealthy for longer than
+// --pod-eviction-timeout.
 func (nc *nodeLifecycle) timedOut(h *nodeHealth, ready corev1.ConditionStatus) bool {
-	since := h.probe // Unknown: since the last heartbeat
+	since := h.probe // for Unknown, count from the last heartbeat
 	if ready == corev1.ConditionFalse {
 		since = h.readyTransition
 	}
 	return ready != corev1.ConditionTrue && nc.kernel.Now() > since.Add(nc.options.PodEvictionTimeout)
 }
 
-// processTimeoutEviction queues a node whose pods have waited for --pod-eviction-timeout, or takes it out again.
+// processTimeoutEviction queues a node for eviction once --pod-eviction-timeout has passed, or cancels the eviction if
+// the node is Ready again.
 func (nc *nodeLifecycle) processTimeoutEviction(p *sim.Proc, h *nodeHealth, ready corev1.ConditionStatus) {
 	switch {
 	case ready == corev1.ConditionTrue:
@@ -74,7 +76,8 @@ func (nc *nodeLifecycle) cancelPodEviction(h *nodeHealth) {
 	h.queuedBy, h.evicted = 0, false
 }
 
-// evictPods queues a node to be emptied. From one that was, what came since is deleted at once (nodeEvictionMap).
+// evictPods queues a node for eviction. If the node has already been evicted, the given pods are deleted immediately
+// (nodeEvictionMap).
 func (nc *nodeLifecycle) evictPods(p *sim.Proc, h *nodeHealth, pods []*corev1.Pod) bool {
 	if h.evicted && nc.release.LateNodePods {
 		return nc.deletePods(p, h, pods)
@@ -84,7 +87,8 @@ func (nc *nodeLifecycle) evictPods(p *sim.Proc, h *nodeHealth, pods []*corev1.Po
 	return true
 }
 
-// deletePods marks pods of a node as lost and deletes those that are no DaemonSet's; false: not all could be marked.
+// deletePods marks pods as NodeLost and deletes those that do not belong to a DaemonSet. It returns false if some could
+// not be marked or deleted.
 func (nc *nodeLifecycle) deletePods(p *sim.Proc, h *nodeHealth, pods []*corev1.Pod) bool {
 	if len(pods) > 0 {
 		nc.recordNode(h.name, "DeletingAllPods", fmt.Sprintf("Node %s event: Deleting all Pods from Node %s.", h.name,

@@ -10,15 +10,17 @@ import (
 	"ksim/sim"
 )
 
-// Models the tainting half of the node lifecycle controller (pkg/controller/nodelifecycle doNoScheduleTaintingPass,
+// Models tainting by the node lifecycle controller (pkg/controller/nodelifecycle doNoScheduleTaintingPass,
 // doNoExecuteTaintingPass, processTaintBaseEviction, v1.36).
 
-// noExecutePeriod is how often the queues are looked at (nodelifecycle/scheduler NodeEvictionPeriod).
+// noExecutePeriod is the interval at which the zones' eviction queues are processed (nodelifecycle/scheduler
+// NodeEvictionPeriod).
 const noExecutePeriod = 100 * time.Millisecond
 
 var noExecuteKeys = [...]string{corev1.TaintNodeUnreachable, corev1.TaintNodeNotReady}
 
-// conditionTaint returns the NoSchedule taint that a condition asks for, "" none (nodeConditionToTaintKeyStatusMap).
+// conditionTaint returns the key of the NoSchedule taint for a node condition, or "" if there is none
+// (nodeConditionToTaintKeyStatusMap).
 func conditionTaint(c *corev1.NodeCondition) string {
 	switch {
 	case c.Type == corev1.NodeReady && c.Status == corev1.ConditionFalse:
@@ -43,7 +45,7 @@ var conditionTaints = [...]string{corev1.TaintNodeNotReady, corev1.TaintNodeUnre
 	corev1.TaintNodeDiskPressure, corev1.TaintNodeNetworkUnavailable, corev1.TaintNodePIDPressure,
 	corev1.TaintNodeUnschedulable}
 
-// noScheduleDiff returns which NoSchedule taints a node lacks, and which it has without reason.
+// noScheduleDiff returns the NoSchedule taints to add to and remove from node so that they match its conditions.
 func noScheduleDiff(node *corev1.Node) (add, remove []string) {
 	var wanted []string
 	for i := range node.Status.Conditions {
@@ -68,7 +70,7 @@ func noScheduleDiff(node *corev1.Node) (add, remove []string) {
 	return add, remove
 }
 
-// enqueueNode queues a node whose NoSchedule taints do not follow its conditions.
+// enqueueNode queues a node whose NoSchedule taints do not match its conditions.
 func (nc *nodeLifecycle) enqueueNode(node *corev1.Node) {
 	if add, remove := noScheduleDiff(node); len(add)+len(remove) > 0 {
 		nc.nodeQueue.Add(node.Name)
@@ -89,7 +91,7 @@ func (nc *nodeLifecycle) doNoScheduleTaintingPass(p *sim.Proc, name string) {
 	}
 }
 
-// tellTaints emits what was done to a node's taints.
+// emitTaintChanges emits a trace event for each taint that was added to or removed from a node.
 func (nc *nodeLifecycle) tellTaints(e sim.Event, effect corev1.TaintEffect, add, remove []string) {
 	for _, key := range add {
 		e.Reason, e.Name = "TaintAdded", key+":"+string(effect)
@@ -102,7 +104,8 @@ func (nc *nodeLifecycle) tellTaints(e sim.Event, effect corev1.TaintEffect, add,
 	}
 }
 
-// processTaintBaseEviction queues a lost node for its NoExecute taint, or takes it off one that is back.
+// processTaintBaseEviction queues an unhealthy node for its NoExecute taint, or removes the taint from a node that has
+// recovered.
 func (nc *nodeLifecycle) processTaintBaseEviction(p *sim.Proc, h *nodeHealth, node *corev1.Node,
 	ready corev1.ConditionStatus) {
 	wanted, opposite := noExecuteTaint(ready)
@@ -119,17 +122,18 @@ func (nc *nodeLifecycle) processTaintBaseEviction(p *sim.Proc, h *nodeHealth, no
 		if !hasTaint(node, wanted, corev1.TaintEffectNoExecute) && nc.release.TaintRestored {
 			h.zone.queue.remove(h.name)
 		}
-		switch { // else this look has found it silent
+		switch { // if no case applies, this pass found the heartbeat missing and is already the cause
 		case h.lost != 0:
 			nc.kernel.Because(h.lost)
 		case ready == corev1.ConditionFalse:
-			nc.because(node) // its kubelet said so
+			nc.because(node) // the kubelet itself reported NotReady
 		}
 		nc.enqueueForEviction(h)
 	}
 }
 
-// noExecuteTaint returns the taint that a Ready status asks for, and the one that excludes it; "" for True.
+// noExecuteTaint returns the NoExecute taint key for a Ready status, and the mutually exclusive key. Both are "" if the
+// status is True.
 func noExecuteTaint(ready corev1.ConditionStatus) (wanted, opposite string) {
 	switch ready {
 	case corev1.ConditionFalse:
@@ -150,8 +154,8 @@ func (nc *nodeLifecycle) enqueueForEviction(h *nodeHealth) {
 	nc.tainting.schedule()
 }
 
-// markNodeAsReachable takes both NoExecute taints off a node and out of the queue. why is for the trace: How of a
-// TaintRemoved.
+// markNodeAsReachable removes both NoExecute taints from a node and removes the node from the eviction queue. why
+// becomes the How field of the TaintRemoved trace event.
 func (nc *nodeLifecycle) markNodeAsReachable(p *sim.Proc, node *corev1.Node, why string) {
 	var remove []string
 	for _, key := range noExecuteKeys {
@@ -162,7 +166,7 @@ func (nc *nodeLifecycle) markNodeAsReachable(p *sim.Proc, node *corev1.Node, why
 	for _, key := range remove {
 		nc.because(node)
 		if !nc.removeTaints(p, node, corev1.TaintEffectNoExecute, []string{key}) {
-			return // tried again in the next tick
+			return // the next pass retries
 		}
 		nc.scope.Emit(sim.Event{Level: sim.Story, Reason: "TaintRemoved", Object: nodeObject(node.Name),
 			Message: "taint " + key + ":NoExecute removed", Details: sim.Details{How: why, Name: key + ":NoExecute"}})
@@ -173,7 +177,7 @@ func (nc *nodeLifecycle) markNodeAsReachable(p *sim.Proc, node *corev1.Node, why
 	}
 }
 
-// taintingPass works off the zones' queues each 100 ms. Passes that would find nothing to do are not run.
+// taintingPass processes the zones' eviction queues every 100ms. Passes that would have nothing to do are skipped.
 type taintingPass struct {
 	nc      *nodeLifecycle
 	phase   sim.Time
@@ -184,7 +188,7 @@ type taintingPass struct {
 
 func (t *taintingPass) start(nc *nodeLifecycle) { t.nc, t.phase = nc, nc.kernel.Now() }
 
-// schedule sets the timer for the first pass that has something to do.
+// schedule sets the timer for the next pass that has work to do.
 func (t *taintingPass) schedule() {
 	if t.nc == nil || t.running {
 		return
@@ -216,7 +220,7 @@ func (t *taintingPass) schedule() {
 	})
 }
 
-// doNoExecuteTaintingPass taints the nodes that are first in their zones' queues, as far as the rate allows.
+// doNoExecuteTaintingPass taints the nodes at the head of each zone's queue, subject to the zone's rate limit.
 func (nc *nodeLifecycle) doNoExecuteTaintingPass(p *sim.Proc) {
 	for _, z := range slices.Clone(nc.zones) {
 		for len(z.queue.order) > 0 {
@@ -233,7 +237,8 @@ func (nc *nodeLifecycle) doNoExecuteTaintingPass(p *sim.Proc) {
 	}
 }
 
-// evictFromQueue taints one node, or deletes its pods where that is how it is done; false: try again.
+// evictFromQueue taints one node or, with timeout-based eviction, deletes its pods. It returns false if it must be
+// retried.
 func (nc *nodeLifecycle) evictFromQueue(p *sim.Proc, name string) bool {
 	node, ok := nc.nodes.Named("", name)
 	h := nc.health[name]
@@ -250,7 +255,7 @@ func (nc *nodeLifecycle) evictFromQueue(p *sim.Proc, name string) bool {
 	}
 	wanted, opposite := noExecuteTaint(ready.Status)
 	if wanted == "" {
-		return true // it is ready now
+		return true // the node has become Ready again
 	}
 	nc.kernel.Because(h.queuedBy)
 	if !nc.swapTaints(p, node, corev1.TaintEffectNoExecute, []string{wanted}, []string{opposite}) {

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Measured in 36 crashes: Unknown 50.3 to 55.1 s after the last renewal that arrived, median 53.2: the controller looks
-// every 5 s and counts from the tick at which it saw the new renewTime.
+// In 36 real crashes, the node became Unknown 50.3s to 55.1s (median 53.2s) after its last successful Lease renewal.
+// The controller polls every 5s and counts from the pass in which it saw the new renewTime.
 func TestUnknownComesAGracePeriodAfterTheLastHeartbeatWasSeen(t *testing.T) {
 	var sum time.Duration
 	const runs = 30
@@ -38,8 +38,8 @@ func TestUnknownComesAGracePeriodAfterTheLastHeartbeatWasSeen(t *testing.T) {
 	assert.True(t, mean > 51500*time.Millisecond && mean < 54*time.Second, "mean %s", mean)
 }
 
-// The story of a dead node, and what explains it: NotReady, its pods not ready, both taints, deletion after 300 s, each
-// leading back to the crash.
+// A dead node becomes NotReady, its pods become not ready, it gets both taints, and its pods are deleted after 300s.
+// The trace attributes each step to the crash.
 func TestDeadNodesPodsAreDeletedFiveMinutesAfterTheTaint(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	for _, name := range names("n", 4) {
@@ -109,10 +109,10 @@ func TestNodeThatReturnsKeepsItsPods(t *testing.T) {
 	assert.Nil(t, b.pod("bare").DeletionTimestamp)
 }
 
-// Up to v1.33 the NoExecute taint followed the condition that the tick before had written; the grace was 40 s up to
+// Up to v1.33, the NoExecute taint was added one pass after the condition changed. The grace period was 40s up to
 // v1.31.
 func TestOlderReleasesTaintOneTickLater(t *testing.T) {
-	for version, want := range map[string]struct{ grace, late time.Duration }{ // any order: independent runs
+	for version, want := range map[string]struct{ grace, late time.Duration }{ // any order: the runs are independent
 		"v1.31": {40 * time.Second, 5 * time.Second}, "v1.33": {50 * time.Second,
 			5 * time.Second}, "v1.34": {50 * time.Second, 0}} {
 		b := newBench(t, 3, version)
@@ -132,7 +132,8 @@ func TestOlderReleasesTaintOneTickLater(t *testing.T) {
 	}
 }
 
-// --pod-eviction-timeout ruled up to v1.12: five minutes after the last heartbeat, not after NotReady.
+// Up to v1.12, --pod-eviction-timeout applies. Pods are deleted five minutes after the last heartbeat, not five minutes
+// after NotReady.
 func TestPodEvictionTimeoutCountsFromTheLastHeartbeat(t *testing.T) {
 	b := newBench(t, 4, "v1.12")
 	for _, name := range names("n", 4) {
@@ -149,7 +150,7 @@ func TestPodEvictionTimeoutCountsFromTheLastHeartbeat(t *testing.T) {
 	assert.False(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute))
 }
 
-// One node each ten seconds: the countdowns of nodes that die together start one after the other.
+// The controller taints one node every ten seconds, so the eviction timers of nodes that die together are staggered.
 func TestNodesAreTaintedOneEachTenSeconds(t *testing.T) {
 	b := newBench(t, 5, "v1.36")
 	for _, name := range names("n", 12) {
@@ -157,7 +158,7 @@ func TestNodesAreTaintedOneEachTenSeconds(t *testing.T) {
 	}
 	b.start()
 	b.at(30 * time.Second)
-	b.crash(names("n", 6)...) // half of them: no disruption mode
+	b.crash(names("n", 6)...) // half of the nodes, which is below the disruption threshold
 	var at []time.Duration
 	b.kernel.Observe(func(e sim.Event) {
 		if e.Reason == "TaintAdded" && e.Level == sim.Story {
@@ -171,8 +172,8 @@ func TestNodesAreTaintedOneEachTenSeconds(t *testing.T) {
 	}
 }
 
-// Recorded (04): of four nodes out of six that die, the one tainted before the zone passed 55 % is evicted and keeps
-// its taint; the others never get NoExecute.
+// From recording 04: when four of six nodes die, the one tainted before the zone exceeded 55% keeps its taint and is
+// evicted. The others never get the NoExecute taint.
 func TestPartialDisruptionStopsNewTaintsOnly(t *testing.T) {
 	b := newBench(t, 6, "v1.36")
 	for _, name := range names("n", 6) {
@@ -196,8 +197,8 @@ func TestPartialDisruptionStopsNewTaintsOnly(t *testing.T) {
 	assert.Equal(t, []string{"n1"}, tainted)
 }
 
-// If nothing is heard of any node, nobody is evicted: taints are taken off again, and when nodes come back all get a
-// fresh grace period.
+// If no node sends heartbeats, no pods are evicted and NoExecute taints are removed. When nodes recover, all get a new
+// grace period.
 func TestAllNodesLostStopsEvictions(t *testing.T) {
 	b := newBench(t, 7, "v1.36")
 	for _, name := range names("n", 3) {
@@ -220,7 +221,8 @@ func TestAllNodesLostStopsEvictions(t *testing.T) {
 	assert.Equal(t, corev1.ConditionTrue, ready(b.node("n2")))
 }
 
-// The countdowns of a controller die with it: the next one takes the taints off at its first pass and starts anew.
+// Eviction timers do not survive a controller restart. The new controller removes the taints in its first pass and
+// starts over.
 func TestRestartedControllerStartsTheCountdownsAnew(t *testing.T) {
 	b := newBench(t, 8, "v1.36")
 	for _, name := range names("n", 4) {
@@ -238,7 +240,7 @@ func TestRestartedControllerStartsTheCountdownsAnew(t *testing.T) {
 	assert.InDelta(t, (9 * time.Minute).Seconds(), deleted.Seconds(), 5)
 }
 
-// A node that died while nobody looked is noticed a whole grace period after the new controller's start.
+// A node that died while no controller was running is detected a full grace period after the new controller starts.
 func TestNewControllerGivesEveryNodeAFreshGracePeriod(t *testing.T) {
 	b := newBench(t, 9, "v1.36")
 	for _, name := range names("n", 4) {
@@ -266,11 +268,12 @@ func TestZoneStates(t *testing.T) {
 	}
 }
 
-// In zones of more than 50 nodes evictions go on, ten times slower; in smaller ones they stop.
+// During a partial disruption, evictions continue at a tenth of the rate in zones with more than 50 nodes, and stop in
+// smaller zones.
 func TestLargeZonesEvictTenTimesSlower(t *testing.T) {
 	b := newBench(t, 10, "v1.36")
 	nc := &nodeLifecycle{manager: &manager{options: b.options, kernel: b.kernel}}
-	for size, want := range map[int]perMillion{50: 0, 51: 10_000} { // any order: independent cases
+	for size, want := range map[int]perMillion{50: 0, 51: 10_000} { // any order: the cases are independent
 		z := &zone{ready: 5, notReady: size - 5, limiter: newLimiter(100_000)}
 		nc.setLimiter(z, statePartialDisruption)
 		assert.Equal(t, want, z.limiter.rate)
@@ -281,7 +284,7 @@ func TestLargeZonesEvictTenTimesSlower(t *testing.T) {
 	assert.True(t, l.tryAccept(sim.Time(100*time.Second)))
 }
 
-// A new limiter is as empty as the one that it replaces (SwapLimiter).
+// Changing the rate of an empty limiter leaves it empty (SwapLimiter).
 func TestSwappedLimiterStaysEmpty(t *testing.T) {
 	l := newLimiter(100_000)
 	require.True(t, l.tryAccept(0))
@@ -293,7 +296,7 @@ func TestSwappedLimiterStaysEmpty(t *testing.T) {
 }
 
 func TestAnEvictionRateOfOneDoesNotComeBackFromNone(t *testing.T) {
-	for rate, back := range map[perMillion]bool{1_000_000: false, 900_000: true} { // any order: independent
+	for rate, back := range map[perMillion]bool{1_000_000: false, 900_000: true} { // any order: the cases are independent
 		l := newLimiter(rate)
 		l.swap(0, 0)
 		l.swap(0, rate)
@@ -318,8 +321,8 @@ func BenchmarkMonitorTickOfHealthyNodes(b *testing.B) {
 	}
 }
 
-// What a pod tolerates decides when it goes: at once without a toleration, after the shortest of several, never without
-// seconds.
+// A pod is evicted immediately if it lacks a toleration, after the shortest tolerationSeconds if it has several, and
+// never if tolerationSeconds is unset.
 func TestTolerationTimes(t *testing.T) {
 	seconds := func(n int64) *int64 { return &n }
 	unreachable := corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
@@ -327,7 +330,7 @@ func TestTolerationTimes(t *testing.T) {
 	exists := func(key string, n *int64) corev1.Toleration {
 		return corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, TolerationSeconds: n}
 	}
-	for name, c := range map[string]struct { // any order: independent cases
+	for name, c := range map[string]struct { // any order: the cases are independent
 		taints      []corev1.Taint
 		tolerations []corev1.Toleration
 		all         bool

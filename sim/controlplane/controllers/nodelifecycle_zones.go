@@ -15,7 +15,7 @@ import (
 // (pkg/controller/nodelifecycle handleDisruption, ComputeZoneState and setLimiterInZone,
 // nodelifecycle/scheduler/rate_limited_queue.go, v1.36).
 
-// zoneState says how much of a zone is lost.
+// zoneState classifies a zone by how many of its nodes are not Ready.
 type zoneState string
 
 const (
@@ -29,14 +29,14 @@ const (
 type zone struct {
 	key             string
 	state           zoneState
-	ready, notReady int // in this tick
+	ready, notReady int // node counts in the current monitoring pass
 	queue           nodeQueue
 	limiter         limiter
 }
 
 func (z *zone) reset() { z.ready, z.notReady = 0, 0 }
 
-// count takes a node into account, unless it is excluded from disruption checks.
+// count adds a node to the zone's ready or notReady count, unless it is excluded from disruption checks.
 func (z *zone) count(excluded, ready bool) {
 	switch {
 	case excluded:
@@ -47,8 +47,8 @@ func (z *zone) count(excluded, ready bool) {
 	}
 }
 
-// isExcludedFromDisruption reports whether a node is not counted in its zone: by its label or, in old releases, its
-// name.
+// isExcludedFromDisruption reports whether a node is left out of its zone's counts, because of its label or, in old
+// releases, its name.
 func (nc *nodeLifecycle) isExcludedFromDisruption(node *corev1.Node) bool {
 	if nc.release.MasterNamesExcluded && isMasterName(node.Name) {
 		return true
@@ -57,13 +57,14 @@ func (nc *nodeLifecycle) isExcludedFromDisruption(node *corev1.Node) bool {
 	return labelled && nc.release.DisruptionExclusionLabel
 }
 
-// isMasterName reports whether a name is that of a master: it ends in master, or in master- and three letters
-// (K@1.20 legacyIsMasterNode).
+// isMasterName reports whether a node name ends in "master", or in "master-" and three more characters (K@1.20
+// legacyIsMasterNode).
 func isMasterName(name string) bool {
 	return strings.HasSuffix(name, "master") || len(name) >= 10 && strings.HasSuffix(name[:len(name)-3], "master-")
 }
 
-// computeZoneState says what state so many ready and not ready nodes make. threshold is --unhealthy-zone-threshold.
+// computeZoneState returns the state of a zone with the given numbers of ready and not ready nodes. threshold is
+// --unhealthy-zone-threshold.
 func computeZoneState(ready, notReady int, threshold perMillion) zoneState {
 	switch {
 	case ready == 0 && notReady > 0:
@@ -74,7 +75,7 @@ func computeZoneState(ready, notReady int, threshold perMillion) zoneState {
 	return stateNormal
 }
 
-// zoneKey names a node's zone (component-helpers node/topology GetZoneKey).
+// zoneKey returns the key of a node's zone (component-helpers node/topology GetZoneKey).
 func zoneKey(node *corev1.Node) string {
 	first := func(keys ...string) string {
 		for _, key := range keys {
@@ -102,11 +103,12 @@ func (nc *nodeLifecycle) zoneNamed(key string) *zone {
 	return z
 }
 
-// handleDisruption slows evictions down in zones of which most is lost, and stops them when all zones are.
+// handleDisruption slows down evictions in zones where most nodes are not Ready, and stops them if no zone has a Ready
+// node.
 func (nc *nodeLifecycle) handleDisruption(p *sim.Proc) {
 	allAre, allWere := true, true
 	for _, z := range nc.zones {
-		if z.ready+z.notReady == 0 { // no node of it was looked at: as if unseen
+		if z.ready+z.notReady == 0 { // no node was counted, so treat the zone as new
 			z.state = stateInitial
 			continue
 		}
@@ -143,7 +145,8 @@ func (nc *nodeLifecycle) stateNow(z *zone) zoneState {
 	return state
 }
 
-// enterMasterDisruption stops all evictions: if nothing is heard of any node, the fault is more likely on this side.
+// enterMasterDisruption stops all evictions. If no node is Ready, the problem is more likely in the control plane than
+// in the nodes.
 func (nc *nodeLifecycle) enterMasterDisruption(p *sim.Proc) {
 	message := "all nodes are NotReady: no pod is evicted any more"
 	if !nc.evictByTimeout {
@@ -168,7 +171,8 @@ func (nc *nodeLifecycle) enterMasterDisruption(p *sim.Proc) {
 	}
 }
 
-// leaveMasterDisruption gives every node a whole grace period: while nobody was heard of nobody could be heard of.
+// leaveMasterDisruption gives every node a full new grace period, because no heartbeats could be received during the
+// disruption.
 func (nc *nodeLifecycle) leaveMasterDisruption() {
 	nc.emit(sim.Event{Level: sim.Story, Reason: "FullDisruptionEnded", Object: "controller/node-lifecycle-controller",
 		Message: "some nodes are Ready again: every node gets a fresh grace period",
@@ -215,7 +219,7 @@ func (nc *nodeLifecycle) tellZoneState(z *zone, state zoneState) {
 			&nc.options.SecondaryNodeEvictionRate)
 	}
 	level := sim.Story
-	if z.state == stateFullDisruption && state == stateNormal { // which have the same rate
+	if z.state == stateFullDisruption && state == stateNormal { // both states have the same eviction rate
 		level = sim.Detail
 	}
 	nc.scope.Emit(sim.Event{Level: level, Reason: "ZoneStateChanged", Object: "controller/node-lifecycle-controller",
@@ -223,7 +227,7 @@ func (nc *nodeLifecycle) tellZoneState(z *zone, state zoneState) {
 		Details: sim.Details{How: string(state), Name: z.name(), Count: int64(z.notReady), Of: int64(z.ready + z.notReady)}})
 }
 
-// losses says how many nodes of the zone are NotReady.
+// describeNotReady describes how many of the zone's nodes are NotReady.
 func (z *zone) losses() string {
 	where := ""
 	if z.key != "" {
@@ -250,8 +254,8 @@ func (z *zone) name() string {
 	return "zone " + z.key[slices.Index([]byte(z.key), 0)+2:]
 }
 
-// nodeQueue holds the nodes that are to be tainted, in order. A node that was done stays known until it is removed, so
-// that it is not done again (UniqueQueue with RemoveFromQueue and Remove).
+// evictionQueue is the ordered queue of nodes waiting to be tainted. A processed node is remembered until it is
+// removed, so that it is not processed twice (UniqueQueue with RemoveFromQueue and Remove).
 type nodeQueue struct {
 	order []queuedNode
 	known map[string]bool
@@ -276,7 +280,7 @@ func (q *nodeQueue) add(name string, now sim.Time) bool {
 	return true
 }
 
-// done takes a node out of the order; it stays known.
+// done takes a node off the queue but remembers it, so that it cannot be added again.
 func (q *nodeQueue) done(name string) {
 	q.order = slices.DeleteFunc(q.order, func(n queuedNode) bool { return n.name == name })
 }
@@ -290,16 +294,16 @@ func (q *nodeQueue) remove(name string) bool {
 	return true
 }
 
-// retryLater puts the first node behind those that are due before.
+// retryLater reschedules the node at the head of the queue for the given time.
 func (q *nodeQueue) retryLater(at sim.Time) {
 	q.order[0].processAt = at
 	slices.SortStableFunc(q.order, func(a, b queuedNode) int { return int(min(max(a.processAt-b.processAt, -1), 1)) })
 }
 
-// limiter is a token bucket with a burst of 1 (EvictionRateLimiterBurst).
+// evictionLimiter is a token bucket with a burst of 1 (EvictionRateLimiterBurst).
 type limiter struct {
-	rate perMillion // per 1,000,000 s; 0: never
-	next sim.Time   // when the next token is there
+	rate perMillion // tokens per 1,000,000s; 0 allows nothing
+	next sim.Time   // when the next token becomes available
 }
 
 func newLimiter(rate perMillion) limiter { return limiter{rate: rate} }
@@ -316,11 +320,12 @@ func (l *limiter) tryAccept(now sim.Time) bool {
 	return true
 }
 
-// neverQPS is the rate that upstream's limiter for rate 0 says it has (client-go flowcontrol fakeNeverRateLimiter):
-// from none to 1/s nothing changes, and so --node-eviction-rate=1 does not come back after a disruption.
+// neverQPS is the rate that upstream's limiter reports when it is set to 0 (client-go flowcontrol
+// fakeNeverRateLimiter). A change from 0 to 1 per second therefore looks like no change, so --node-eviction-rate=1 is
+// not restored after a disruption.
 const neverQPS perMillion = 1_000_000
 
-// swap changes the rate. A bucket that was empty stays empty.
+// swap changes the limiter's rate. An empty bucket stays empty.
 func (l *limiter) swap(now sim.Time, rate perMillion) {
 	if l.rate == rate || l.rate <= 0 && rate == neverQPS {
 		return

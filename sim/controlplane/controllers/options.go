@@ -9,23 +9,24 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Options are the flags of kube-controller-manager that are modelled (cmd/kube-controller-manager/app/options, v1.36).
+// Options holds the values of the kube-controller-manager flags that ksim models
+// (cmd/kube-controller-manager/app/options, v1.36).
 type Options struct {
 	Kubeconfig               string
 	Master                   string
 	AuthenticationKubeconfig string
 	ClientCAFile             string
 	SecurePort               int
-	InsecurePort             int // of releases that have it; 0: none
+	InsecurePort             int // --port in releases that have it; 0 disables it
 	LeaderElection           controlplane.LeaderElectionConfig
-	RateLimit                controlplane.RateLimit // of each controller's client
-	Controllers              []string               // which run: '*', names, names after a '-'
+	RateLimit                controlplane.RateLimit // rate limit of each controller's client
+	Controllers              []string               // controllers to run: '*', "name" to enable one, "-name" to disable one
 	HPA                      HPAOptions
 
 	NodeMonitorPeriod         time.Duration
 	NodeMonitorGracePeriod    time.Duration
 	NodeStartupGracePeriod    time.Duration
-	NodeEvictionRate          perMillion // nodes per 1,000,000 s
+	NodeEvictionRate          perMillion // nodes per 1,000,000s
 	SecondaryNodeEvictionRate perMillion
 	LargeClusterSizeThreshold int32
 	UnhealthyZoneThreshold    perMillion
@@ -49,14 +50,15 @@ type Options struct {
 	EndpointUpdatesBatchPeriod      time.Duration
 	ConcurrentResourceQuotaSyncs    int32
 	ResourceQuotaSyncPeriod         time.Duration
-	SigningCertFile                 string // of the authority that signs certificates; "": none are signed
+	SigningCertFile                 string // CA certificate used to sign CSRs; "" disables signing
 	SigningDuration                 time.Duration
 	MirroringConcurrentSyncs        int32
 	MirroringUpdatesBatchPeriod     time.Duration
 	MirroringMaxEndpointsPerSubset  int32
 }
 
-// perMillion is a decimal number with six digits: --node-eviction-rate=0.1 is 100,000.
+// perMillion is a fixed-point number with six decimal places. For example, --node-eviction-rate=0.1 is stored as
+// 100,000.
 type perMillion int64
 
 func (v *perMillion) String() string { return big.NewRat(int64(*v), 1_000_000).FloatString(6) }
@@ -73,35 +75,35 @@ func (v *perMillion) Set(text string) error {
 	return nil
 }
 
-// newOptions returns the defaults of a release.
+// newOptions returns the default options of a release.
 func newOptions(release *api.Release) *Options {
 	return &Options{
-		SecurePort:     10257, // pkg/cluster/ports KubeControllerManagerPort
+		SecurePort:     10257, // KubeControllerManagerPort in pkg/cluster/ports
 		LeaderElection: controlplane.DefaultLeaderElection("kube-controller-manager", release),
-		// pkg/controller/apis/config/v1alpha1/defaults.go: 20, 30, the same in every release
+		// 20 QPS and a burst of 30, the defaults in every release (pkg/controller/apis/config/v1alpha1/defaults.go).
 		RateLimit: controlplane.RateLimit{QPS: 20_000, Burst: 30}, Controllers: []string{"*"},
-		// cloud-provider config/v1alpha1/defaults.go: 5s
+		// 5s, the default in cloud-provider config/v1alpha1/defaults.go.
 		NodeMonitorPeriod:      5 * time.Second,
 		NodeMonitorGracePeriod: release.NodeMonitorGracePeriod,
-		// pkg/controller/nodelifecycle/config/v1alpha1/defaults.go: 60s
+		// 60s, the default in pkg/controller/nodelifecycle/config/v1alpha1/defaults.go.
 		NodeStartupGracePeriod: time.Minute,
-		// cmd/kube-controller-manager/app/options/nodelifecyclecontroller.go: 0.1, 0.01, 50, 0.55
+		// 0.1, 0.01, 50 and 0.55, the defaults in cmd/kube-controller-manager/app/options/nodelifecyclecontroller.go.
 		NodeEvictionRate: 100_000, SecondaryNodeEvictionRate: 10_000, LargeClusterSizeThreshold: 50,
 		UnhealthyZoneThreshold: 550_000,
-		// pkg/controller/nodelifecycle/config/v1alpha1/defaults.go, up to v1.26: 5m
+		// 5m, the default up to v1.26 (pkg/controller/nodelifecycle/config/v1alpha1/defaults.go).
 		PodEvictionTimeout: 5 * time.Minute, EnableTaintManager: true,
-		// pkg/controller/*/config/v1alpha1/defaults.go, v1.36, each
+		// Each controller's defaults, from pkg/controller/*/config/v1alpha1/defaults.go in v1.36.
 		TerminatedPodGCThreshold: 12500, ConcurrentDeploymentSyncs: 5, ConcurrentReplicaSetSyncs: 5,
 		ConcurrentDaemonSetSyncs: 2, ConcurrentStatefulSetSyncs: 5, ConcurrentJobSyncs: 5, ConcurrentGCSyncs: 20,
 		ConcurrentNamespaceSyncs: 10, ConcurrentServiceEndpointSyncs: 5, MaxEndpointsPerSlice: 100,
 		ConcurrentEndpointSyncs: 5, ConcurrentCronJobSyncs: 5, ConcurrentRCSyncs: 5,
 		ConcurrentResourceQuotaSyncs: 5, ResourceQuotaSyncPeriod: 5 * time.Minute,
-		SigningDuration:          365 * 24 * time.Hour, // pkg/controller/certificates/signer/config
+		SigningDuration:          365 * 24 * time.Hour, // the default in pkg/controller/certificates/signer/config
 		MirroringConcurrentSyncs: 5, MirroringMaxEndpointsPerSubset: 1000,
 	}
 }
 
-// flags binds the options to the release's flags. Feature gates change the release itself.
+// flags returns the release's flag set, bound to o. Parsing --feature-gates modifies release.
 func (o *Options) flags(release *api.Release) *controlplane.Flags {
 	f := controlplane.NewFlags("kube-controller-manager")
 	f.StringVar(&o.Kubeconfig, "kubeconfig", "", "")
@@ -112,7 +114,7 @@ func (o *Options) flags(release *api.Release) *controlplane.Flags {
 	f.DurationVar(&o.SigningDuration, "cluster-signing-duration", o.SigningDuration, "")
 	f.IntVar(&o.SecurePort, "secure-port", o.SecurePort, "")
 	if release.HasFlag("kube-controller-manager", "port") {
-		f.IntVar(&o.InsecurePort, "port", 10252, "") // K@1.16:pkg/master/ports InsecureKubeControllerManagerPort
+		f.IntVar(&o.InsecurePort, "port", 10252, "") // InsecureKubeControllerManagerPort in K@1.16:pkg/master/ports
 	}
 	controlplane.AddLeaderElectionFlags(f, release, "kube-controller-manager", &o.LeaderElection)
 	f.Var(&o.RateLimit.QPS, "kube-api-qps", "")
@@ -129,7 +131,7 @@ func (o *Options) flags(release *api.Release) *controlplane.Flags {
 		f.DurationVar(&o.PodEvictionTimeout, "pod-eviction-timeout", o.PodEvictionTimeout, "")
 		f.BoolVar(&o.EnableTaintManager, "enable-taint-manager", o.EnableTaintManager, "")
 	}
-	for name, v := range map[string]*int32{ // any order: flags are kept sorted
+	for name, v := range map[string]*int32{ // any order: pflag sorts the flags
 		"terminated-pod-gc-threshold": &o.TerminatedPodGCThreshold,
 		"concurrent-deployment-syncs": &o.ConcurrentDeploymentSyncs,
 		"concurrent-replicaset-syncs": &o.ConcurrentReplicaSetSyncs, "concurrent-gc-syncs": &o.ConcurrentGCSyncs,
@@ -158,8 +160,8 @@ func (o *Options) flags(release *api.Release) *controlplane.Flags {
 	return f
 }
 
-// acceptOtherFlags declares the other flags of kube-controller-manager (--help, v1.36, and those that older releases
-// had).
+// acceptOtherFlags declares the kube-controller-manager flags that have no effect in ksim (from --help in v1.36, plus
+// those of older releases).
 func acceptOtherFlags(f *controlplane.Flags, release *api.Release) {
 	f.AcceptSwitches("allocate-node-cidrs", "configure-cloud-routes", "contention-profiling", "profiling",
 		"disable-attach-detach-reconcile-sync", "disable-force-detach-on-timeout", "enable-dynamic-provisioning",
@@ -198,8 +200,8 @@ func acceptOtherFlags(f *controlplane.Flags, release *api.Release) {
 	}
 }
 
-// Flags returns the names of the flags that a release's kube-controller-manager has: those that are modelled, and those
-// that are accepted without effect. Both are sorted.
+// Flags returns the sorted names of a release's kube-controller-manager flags: those that are modeled, and those that
+// are accepted but ignored.
 func Flags(release *api.Release) (modelled, accepted []string) {
 	return FlagSet(release).Names()
 }

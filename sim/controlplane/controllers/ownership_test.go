@@ -25,8 +25,8 @@ func configMap(name string, uid types.UID, owners ...*corev1.ConfigMap) *corev1.
 	return cm
 }
 
-// An owner was deleted and made again under its name while nobody collected garbage. What belonged to the first one
-// goes; what belongs to the second one, or to another owner besides, stays.
+// An owner was recreated with the same name while the garbage collector was not running. Dependents of the old owner
+// are deleted. Dependents of the new owner, or with an additional owner, are kept.
 func TestGarbageIsWhoseOwnersUIDIsGoneThoughItsNameIsThere(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	first := configMap("owner", "1")
@@ -46,11 +46,11 @@ func TestGarbageIsWhoseOwnersUIDIsGoneThoughItsNameIsThere(t *testing.T) {
 	assert.Equal(t, other.UID, shared.GetOwnerReferences()[0].UID)
 }
 
-// A controller's cache may show an owner that is gone. So the API is asked before anything is adopted for it
-// (RecheckDeletionTimestamp in pkg/controller/controller_ref_manager.go).
+// A controller's cache may still contain a deleted owner, so the controller checks with the API server before it adopts
+// anything (RecheckDeletionTimestamp in pkg/controller/controller_ref_manager.go).
 func TestNothingIsAdoptedForAnOwnerThatIsNotThereAnyMore(t *testing.T) {
-	for name, c := range map[string]struct { // any order: independent
-		now     func(rs *appsv1.ReplicaSet) // what has become of the owner
+	for name, c := range map[string]struct { // any order: the cases are independent
+		now     func(rs *appsv1.ReplicaSet) // turns the cached owner into its live state
 		adopted bool
 		why     string
 	}{
@@ -85,7 +85,8 @@ func TestNothingIsAdoptedForAnOwnerThatIsNotThereAnyMore(t *testing.T) {
 	}
 }
 
-// db-0 was on a dead node, and is deleted by force and made again elsewhere before its time there is over.
+// db-0 runs on a dead node and is force-deleted and recreated elsewhere before its toleration expires. The new pod must
+// not be evicted.
 func TestAPodIsNotEvictedForItsPredecessorOfTheSameName(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	b.addNodes(4)

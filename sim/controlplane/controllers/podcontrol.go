@@ -17,14 +17,14 @@ import (
 type podControl struct {
 	*manager
 	events *controlplane.Recorder
-	spares sim.Spares[corev1.Pod] // that were created
+	spares sim.Spares[corev1.Pod] // recycled pod objects from completed create requests
 }
 
 func newPodControl(m *manager, component string) *podControl {
 	return &podControl{manager: m, events: m.recorder(component)}
 }
 
-// record writes an event about the owner of a pod.
+// record records an Event about a pod's owner.
 func (c *podControl) record(owner api.Object, kind, reason, message string, related *corev1.Pod) {
 	trace := sim.Event{Level: sim.Story}
 	if related != nil {
@@ -34,7 +34,7 @@ func (c *podControl) record(owner api.Object, kind, reason, message string, rela
 		Message: message, Trace: trace})
 }
 
-// fromTemplate makes a pod as a controller does: its name is generated from the owner's.
+// fromTemplate builds a pod from a template, with a name generated from the owner's.
 func (c *podControl) fromTemplate(template *corev1.PodTemplateSpec, owner api.Object,
 	ref *metav1.OwnerReference) *corev1.Pod {
 	pod := c.spares.Take()
@@ -48,7 +48,7 @@ func (c *podControl) fromTemplate(template *corev1.PodTemplateSpec, owner api.Ob
 	return pod
 }
 
-// create creates a pod, which it takes over.
+// create creates pod in the API. It takes ownership of pod, which the caller must not use afterward.
 func (c *podControl) create(p *sim.Proc, pod *corev1.Pod, owner api.Object) error {
 	created, err := api.CreateObject(p, c.client, pod)
 	if err != nil {

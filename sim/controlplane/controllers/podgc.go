@@ -11,21 +11,22 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kube-controller-manager's pod garbage collector (pkg/controller/podgc/gc_controller.go, v1.36): terminated
-// pods above a threshold, terminating pods on out-of-service nodes, orphans of deleted nodes, terminating pods that
-// never got a node.
+// Models kube-controller-manager's pod garbage collector (pkg/controller/podgc/gc_controller.go, v1.36): it deletes
+// terminated pods above a threshold, terminating pods on out-of-service nodes, pods of deleted nodes, and terminating
+// pods that were never scheduled.
 
 const (
-	// podgc gcCheckPeriod and quarantineTime.
+	// Interval between collections, and how long a node must be missing before its pods are deleted (podgc gcCheckPeriod
+	// and quarantineTime).
 	podGCPeriod     = 20 * time.Second
 	podGCQuarantine = 40 * time.Second
 )
 
-// podGC is the controller.
+// podGC is the controller that force-deletes terminated, orphaned and stuck pods.
 type podGC struct {
 	*manager
-	quarantine map[string]sim.Time // nodes that pods name and that are not there
-	lost       int                 // pods that are to end and never began
+	quarantine map[string]sim.Time // end of the quarantine for each missing node that still has pods
+	lost       int                 // number of terminating pods that were never scheduled
 }
 
 func newPodGC(m *manager) *podGC {
@@ -58,7 +59,7 @@ func (gcc *podGC) run() {
 	}, gcc.pods, gcc.nodes)
 }
 
-// gcTerminated deletes the oldest ended pods above --terminated-pod-gc-threshold, evicted ones first.
+// gcTerminated deletes the oldest terminated pods above --terminated-pod-gc-threshold, evicted pods first.
 func (gcc *podGC) gcTerminated(p *sim.Proc) {
 	threshold := int(gcc.options.TerminatedPodGCThreshold)
 	if threshold <= 0 || gcc.pods.Len() <= threshold {
@@ -87,7 +88,7 @@ func (gcc *podGC) gcTerminated(p *sim.Proc) {
 	}
 }
 
-// gcTerminating deletes terminating pods of nodes that an administrator declared out of service.
+// gcTerminating deletes the terminating pods of NotReady nodes that have the out-of-service taint.
 func (gcc *podGC) gcTerminating(p *sim.Proc) {
 	for _, node := range gcc.nodes.List() {
 		if len(node.Spec.Taints) == 0 || isNodeReady(node) || !slices.ContainsFunc(node.Spec.Taints,
@@ -105,8 +106,8 @@ func (gcc *podGC) gcTerminating(p *sim.Proc) {
 	}
 }
 
-// gcOrphaned deletes the pods of nodes that are gone, once the node was missing for the quarantine and the API
-// confirms it.
+// gcOrphaned deletes the pods of deleted nodes, once a node has been missing for the quarantine period and the API
+// server confirms it.
 func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 	missing := gcc.podsByNode.Values(func(node string) bool { _, exists := gcc.nodes.Named("", node); return !exists })
 	if !gcc.release.PodGCQuarantine {
@@ -118,7 +119,7 @@ func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 			gcc.quarantine[name] = p.Now().Add(podGCQuarantine)
 		}
 	}
-	for name, q := range gcc.quarantine { // any order: ends those of nodes that are back when their time has come
+	for name, q := range gcc.quarantine { // any order: each expired quarantine is removed independently
 		if p.Now() >= q && !slices.Contains(missing, name) {
 			delete(gcc.quarantine, name)
 		}
@@ -140,10 +141,10 @@ func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 	}
 }
 
-// gcOrphanedAtOnce is gcOrphaned of releases without quarantine: a list of all nodes, fresh from the API, decides.
+// gcOrphanedLegacy is gcOrphaned for releases without a quarantine. It decides based on a live list of all nodes.
 func (gcc *podGC) gcOrphanedAtOnce(p *sim.Proc, missing []string) {
 	if len(missing) == 0 {
-		return // upstream asks also then, and nothing comes of it
+		return // upstream lists the nodes even in this case, to no effect
 	}
 	nodes, _, err := api.ListObjects[*corev1.Node](p, gcc.client, "", api.ListOptions{})
 	if err != nil {
@@ -160,7 +161,8 @@ func (gcc *podGC) gcOrphanedAtOnce(p *sim.Proc, missing []string) {
 	}
 }
 
-// deletionOf finds the last thing that happened to a node that is gone: its deletion.
+// deletionOf returns the last trace event of a deleted node, which is its deletion. It falls back to the pod's last
+// write.
 func (gcc *podGC) deletionOf(node string, pod *corev1.Pod) sim.EventID {
 	trace, object := gcc.kernel.Trace(), nodeObject(node)
 	for id := sim.EventID(trace.Len()); id > 0; id-- {
@@ -171,7 +173,8 @@ func (gcc *podGC) deletionOf(node string, pod *corev1.Pod) sim.EventID {
 	return api.CauseOf(gcc.kernel, pod)
 }
 
-// gcUnscheduledTerminating deletes pods that are to end and never began: no kubelet will confirm them.
+// gcUnscheduledTerminating deletes terminating pods that were never scheduled, because no kubelet will finish their
+// deletion.
 func (gcc *podGC) gcUnscheduledTerminating(p *sim.Proc) {
 	if gcc.lost == 0 {
 		return
@@ -188,7 +191,7 @@ func (gcc *podGC) gcUnscheduledTerminating(p *sim.Proc) {
 	}
 }
 
-// markFailedAndDelete sets the phase of a pod that had not ended to Failed and deletes it without grace.
+// markFailedAndDelete sets the phase of a non-terminal pod to Failed and deletes the pod with a grace period of zero.
 func (gcc *podGC) markFailedAndDelete(p *sim.Proc, pod *corev1.Pod, condition, why string) {
 	name := api.ResourceEventName(api.Pods, pod.Namespace, pod.Name)
 	id := gcc.emit(sim.Event{Level: sim.Story, Reason: "DeletionByPodGC", Object: name,
@@ -199,11 +202,11 @@ func (gcc *podGC) markFailedAndDelete(p *sim.Proc, pod *corev1.Pod, condition, w
 			reason = "DeletionByPodGC"
 		}
 		if err := gcc.markDisrupted(p, pod, reason, condition, corev1.PodFailed); err != nil {
-			return // the next loop sees to it
+			return // the next collection retries
 		}
 	}
 	gcc.kernel.Because(id)
 	zero := int64(0)
 	err := api.DeleteObject[*corev1.Pod](p, gcc.client, api.KeyOf(pod), api.DeleteOptions{GracePeriodSeconds: &zero})
-	_ = err // the next loop sees to it
+	_ = err // the next collection retries
 }

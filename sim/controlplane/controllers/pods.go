@@ -13,7 +13,7 @@ import (
 
 // Models how controllers query pods (pkg/api/v1/pod/util.go, pkg/controller/controller_utils.go, v1.36).
 
-// controllerOf returns the owner reference with controller set, nil if there is none. It does not copy.
+// controllerOf returns the controller owner reference of obj without copying it, or nil if there is none.
 func controllerOf(obj api.Object) *metav1.OwnerReference {
 	return metav1.GetControllerOfNoCopy(obj)
 }
@@ -25,7 +25,8 @@ func controllerUID(obj api.Object) string {
 	return ""
 }
 
-// ownerOf returns the object of a kind that controls another one, nil if there is none or a new one has its name.
+// ownerOf returns the cached controller of obj if it has the given kind. It returns nil if there is none or its UID
+// does not match.
 func ownerOf[T api.Object](among *controlplane.Informer[T], kind string, obj api.Object) (none T) {
 	ref := controllerOf(obj)
 	if ref == nil || ref.Kind != kind {
@@ -37,8 +38,7 @@ func ownerOf[T api.Object](among *controlplane.Informer[T], kind string, obj api
 	return none
 }
 
-// ownerOrOrphan is the index value of what a controller may own: the controller's UID, or that it is an orphan of its
-// namespace.
+// ownerOrOrphan is an index function. It returns the UID of obj's controller, or orphansOf(namespace) if obj has none.
 func ownerOrOrphan[T api.Object](obj T) string {
 	if ref := controllerOf(obj); ref != nil {
 		return string(ref.UID)
@@ -46,15 +46,16 @@ func ownerOrOrphan[T api.Object](obj T) string {
 	return orphansOf(obj.GetNamespace())
 }
 
-// relabelledOrReleased reports whether somebody might adopt an orphan now: it is new, has other labels than before, or
-// was owned.
+// relabeledOrReleased reports whether an orphaned pod may have become adoptable because it is new, its labels changed,
+// or it lost its controller.
 func relabelledOrReleased(old, orphan *corev1.Pod) bool {
 	return old == nil || controllerOf(old) != nil || !api.SameLabels(old.Labels, orphan.Labels)
 }
 
+// orphansOf returns the index value under which ownerOrOrphan files the objects of a namespace that have no controller.
 func orphansOf(namespace string) string { return "orphans/" + namespace }
 
-// isActive reports whether a pod counts as a replica: neither ended nor being deleted.
+// isActive reports whether a pod counts as a replica, meaning that it has not terminated and is not being deleted.
 func isActive(pod *corev1.Pod) bool {
 	return pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed && pod.DeletionTimestamp == nil
 }
@@ -63,7 +64,7 @@ func isTerminal(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
-// podCondition returns a condition of the pod, nil if it has none of that type.
+// podCondition returns the pod's condition of the given type, or nil.
 func podCondition(pod *corev1.Pod, kind corev1.PodConditionType) *corev1.PodCondition {
 	for i := range pod.Status.Conditions {
 		if pod.Status.Conditions[i].Type == kind {
@@ -91,7 +92,8 @@ func isPodAvailable(pod *corev1.Pod, minReadySeconds int32, now metav1.Time) boo
 	return !since.IsZero() && !since.Add(time.Duration(minReadySeconds)*time.Second).After(now.Time)
 }
 
-// setPodCondition sets a condition on a pod of one's own; it reports whether anything changed.
+// setPodCondition sets a condition on pod and reports whether anything changed. pod must not be shared with an
+// informer.
 func setPodCondition(pod *corev1.Pod, condition corev1.PodCondition) bool {
 	old := podCondition(pod, condition.Type)
 	if old == nil {
@@ -109,14 +111,14 @@ func setPodCondition(pod *corev1.Pod, condition corev1.PodCondition) bool {
 	return true
 }
 
-// withOwnConditions copies a pod so that its status can be changed and written.
+// withOwnConditions returns a shallow copy of pod whose status conditions can be modified.
 func withOwnConditions(pod *corev1.Pod) *corev1.Pod {
 	copied := *pod
 	copied.Status.Conditions = slices.Clone(pod.Status.Conditions)
 	return &copied
 }
 
-// ownerReference names owner as the controller of what it owns.
+// ownerReference returns a controller reference to owner.
 func ownerReference(owner api.Object) *metav1.OwnerReference {
 	return metav1.NewControllerRef(owner, api.ResourceOf(owner).GVK)
 }

@@ -11,17 +11,17 @@ import (
 )
 
 // Models kube-controller-manager's protection of volumes and claims (pkg/controller/volume/pvcprotection, pvprotection,
-// protectionutil, v1.36): a finalizer keeps a claim while a pod uses it, and a volume while it is bound. Leaves out:
-// the protection of VolumeAttributesClasses.
+// protectionutil, v1.36): a finalizer blocks the deletion of a claim while a pod uses it, and of a volume while it is
+// bound. Leaves out: the protection of VolumeAttributesClasses.
 
-// protects reports what is to be done about a protecting finalizer: put it on an object without it, or see whether an
-// object that is being deleted still needs it (protectionutil.go).
+// checkProtection reports whether obj needs the protection finalizer added, and whether it is being deleted and still
+// has the finalizer (protectionutil.go).
 func protects(obj api.Object, finalizer string) (add, leaving bool) {
 	has, deleted := slices.Contains(obj.GetFinalizers(), finalizer), obj.GetDeletionTimestamp() != nil
 	return !has && !deleted, has && deleted
 }
 
-// setProtection writes a copy of an object with or without a finalizer.
+// setProtection updates obj to add or remove a finalizer. It does not modify obj itself.
 func setProtection[T api.Object](p *sim.Proc, c api.Client, obj T, finalizer string, on bool) error {
 	copied := obj.DeepCopyObject().(T)
 	rest := slices.DeleteFunc(slices.Clone(obj.GetFinalizers()), func(f string) bool { return f == finalizer })
@@ -33,8 +33,8 @@ func setProtection[T api.Object](p *sim.Proc, c api.Client, obj T, finalizer str
 	return err
 }
 
-// claimProtection keeps claims that pods use. Claims wait by namespace, because one list of pods answers for all of a
-// namespace.
+// claimProtection is the controller that blocks the deletion of claims that pods are using. Claims are queued by
+// namespace, because one pod list serves all claims in a namespace.
 type claimProtection struct {
 	*manager
 	claims   *controlplane.Informer[*corev1.PersistentVolumeClaim]
@@ -51,7 +51,7 @@ func newClaimProtection(m *manager, podsByNS *controlplane.Index[*corev1.Pod]) *
 		OnUpdate: func(_, claim *corev1.PersistentVolumeClaim) { c.enqueue(claim) }})
 	m.pods.Handle(controlplane.Handler[*corev1.Pod]{OnAdd: func(pod *corev1.Pod) { c.podChanged(pod, false) },
 		OnUpdate: func(old, pod *corev1.Pod) {
-			if old.UID != pod.UID { // the deletion of the first was missed
+			if old.UID != pod.UID { // the pod was recreated and the informer missed the deletion
 				c.podChanged(old, true)
 			}
 			c.podChanged(pod, false)
@@ -76,7 +76,7 @@ func (c *claimProtection) enqueue(claim *corev1.PersistentVolumeClaim) {
 	c.queue.Add(claim.Namespace)
 }
 
-// podChanged looks again at the claims of a pod that may no longer use them.
+// podChanged requeues the claims of a pod that may have stopped using them.
 func (c *claimProtection) podChanged(pod *corev1.Pod, deleted bool) {
 	if !deleted && pod.Spec.NodeName != "" && !isTerminal(pod) {
 		return
@@ -105,7 +105,7 @@ func (c *claimProtection) sync(p *sim.Proc, namespace string) error {
 		add, leaving := protects(claim, api.ClaimProtection)
 		var err error
 		if leaving && !used(c.podsByNS.Get(namespace), claim) {
-			if live == nil { // the informer may not know a pod yet
+			if live == nil { // list live pods, because the cache may be missing a new one
 				live, _, err = api.ListObjects[*corev1.Pod](p, c.client, namespace, api.ListOptions{})
 			}
 			leaving = err == nil && !used(live, claim)
@@ -123,8 +123,9 @@ func (c *claimProtection) sync(p *sim.Proc, namespace string) error {
 	return failure
 }
 
-// used reports whether a pod uses a claim. One that no node has does not: no kubelet starts it with a claim that is
-// being deleted. Nor does one whose kubelet is done with it, if the claim is its own.
+// isClaimInUse reports whether any of pods uses claim. Unscheduled pods do not count, because a kubelet will not start
+// a pod whose claim is being deleted. For an ephemeral volume's claim, pods that the kubelet has shut down do not count
+// either.
 func used(pods []*corev1.Pod, claim *corev1.PersistentVolumeClaim) bool {
 	for _, pod := range pods {
 		if pod.Spec.NodeName == "" {
@@ -142,7 +143,7 @@ func used(pods []*corev1.Pod, claim *corev1.PersistentVolumeClaim) bool {
 	return false
 }
 
-// volumeProtection keeps volumes that are bound to claims.
+// volumeProtection is the controller that blocks the deletion of bound PersistentVolumes.
 type volumeProtection struct {
 	*manager
 	volumes *controlplane.Informer[*corev1.PersistentVolume]

@@ -11,10 +11,11 @@ import (
 )
 
 // Models external provisioners that an administrator installs in the cluster (sig-storage-lib-external-provisioner,
-// v11): they create volumes only while one of their pods is ready. Leaves out: their storage, and the provisioners of
-// clouds and of unknown names, which are taken to run.
+// v11): they create volumes only while one of their pods is ready. Leaves out: their storage; cloud provisioners and
+// provisioners with unknown names are assumed to be running.
 
-// installedProvisioners has a part of the image's name for each provisioner, from the manifests of these projects.
+// installedProvisioners maps each known provisioner to a substring of its image name, taken from the project's
+// manifests.
 var installedProvisioners = map[string]string{
 	"rancher.io/local-path":                       "local-path-provisioner",
 	"k8s.io/minikube-hostpath":                    "storage-provisioner",
@@ -25,7 +26,7 @@ var installedProvisioners = map[string]string{
 	"driver.longhorn.io":                          "longhorn-manager",
 }
 
-// provisionerRuns reports whether a provisioner can create volumes now.
+// isProvisionerRunning reports whether the named provisioner can create volumes now.
 func (c *volumeController) provisionerRuns(name string) bool {
 	image, installed := installedProvisioners[name]
 	return !installed || slices.ContainsFunc(c.pods.List(), func(pod *corev1.Pod) bool {
@@ -35,7 +36,7 @@ func (c *volumeController) provisionerRuns(name string) bool {
 	})
 }
 
-// waitingFor returns the message of a claim that waits for a provisioner (pv_controller.go
+// externalProvisioningMessage returns the Event message for a claim that is waiting for a provisioner (pv_controller.go
 // provisionClaimOperationExternal, v1.27 and v1.28).
 func waitingFor(provisioner string, release *api.Release) string {
 	if release.Minor < 28 {

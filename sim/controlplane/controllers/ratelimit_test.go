@@ -15,13 +15,13 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// asked is a request that reached the API server.
+// receivedRequest is a request that reached the fake API server, with its arrival time.
 type asked struct {
 	at      time.Duration
 	request *api.Request
 }
 
-// watchRequests returns all requests of the controllers but watches and lists, as they come in.
+// recordRequests returns a growing log of the controllers' resource requests, excluding lists and watches.
 func (b *bench) watchRequests() *[]asked {
 	all := &[]asked{}
 	b.server.Fail = func(r *api.Request) error {
@@ -47,8 +47,8 @@ func creates(resource *api.Resource) func(*api.Request) bool {
 	return func(r *api.Request) bool { return r.Verb == api.Create && r.Resource == resource }
 }
 
-// A ReplicaSet of 200 pods: the controller's client sends a burst of 30 requests and then 20 a second, events included
-// (--kube-api-qps, --kube-api-burst). Creations come in ever larger batches and leave the events behind.
+// For a ReplicaSet of 200 pods, the controller's client sends a burst of 30 requests and then 20 per second, including
+// Events (--kube-api-qps, --kube-api-burst). Pods are created in growing batches, so the Events lag behind.
 func TestReplicaSetControllerIsRateLimited(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	all := b.watchRequests()
@@ -68,7 +68,7 @@ func TestReplicaSetControllerIsRateLimited(t *testing.T) {
 	assert.InDelta(t, 78, pods(5*time.Second)-pods(time.Second), 3, "nearly all tokens of four seconds")
 }
 
-// A controller that is busy does not slow the others: each has a token bucket.
+// A busy controller does not slow down the others, because each has its own token bucket.
 func TestControllersHaveRateLimitsOfTheirOwn(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	b.addNodes(4)
@@ -83,8 +83,8 @@ func TestControllersHaveRateLimitsOfTheirOwn(t *testing.T) {
 	assert.Less(t, len(b.pods()), 200)
 }
 
-// The pods of a lost node are marked one after the other, each with an event, through the node lifecycle controller's
-// client: ten a second after the burst. Two lost nodes share it.
+// The pods of a lost node are marked not ready one at a time, each with an Event. After the burst, the node lifecycle
+// controller's rate limit allows ten pods per second, shared by all lost nodes.
 func TestMarkingPodsOfALostNodeIsRateLimited(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	b.addNodes(8)
@@ -113,11 +113,11 @@ func TestMarkingPodsOfALostNodeIsRateLimited(t *testing.T) {
 	assert.InDelta(t, 8.6, (done - lost).Seconds(), 1)
 }
 
-// --kube-api-qps and --kube-api-burst set the pace; without a limit everything goes at once.
+// --kube-api-qps and --kube-api-burst set the request rate. A negative QPS disables the limit.
 func TestRateLimitFlags(t *testing.T) {
 	for _, tt := range []struct {
 		arguments []string
-		want      int // pods after two seconds
+		want      int // expected number of pods after two seconds
 	}{
 		{nil, 60},
 		{[]string{"--kube-api-qps=60", "--kube-api-burst=60"}, 165},

@@ -13,18 +13,18 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models what ReplicaSets and ReplicationControllers have in common (pkg/controller/replicaset/replica_set.go, v1.36):
-// how they find the owner of a changed pod, and how they create missing pods and delete surplus ones.
+// Models the logic shared by ReplicaSets and ReplicationControllers (pkg/controller/replicaset/replica_set.go, v1.36):
+// finding the owner of a changed pod, creating missing pods and deleting surplus ones.
 
-// replicaManager keeps the numbers of pods of owners of one kind.
+// replicaManager maintains the desired number of pods for the owners of one kind.
 type replicaManager struct {
 	*manager
 	control      *podControl
 	queue        *controlplane.WorkQueue[api.Key]
 	expectations *controlplane.Expectations
-	// resolve returns the owner that a reference means, false if it is of another kind or gone.
+	// resolve returns the owner that ref refers to, or false if it is of another kind or no longer exists.
 	resolve func(namespace string, ref *metav1.OwnerReference) (replicaOwner, bool)
-	// matching queues the owners that might adopt an orphan.
+	// enqueueAdopters queues the owners that might adopt an orphaned pod.
 	matching func(orphan *corev1.Pod)
 }
 
@@ -39,7 +39,7 @@ func newReplicaManager(m *manager, component string) *replicaManager {
 		expectations: controlplane.NewExpectations(m.kernel)}
 }
 
-// ownerUpdated handles a new state of an owner. One that was made again under its name starts without expectations.
+// ownerUpdated queues an updated owner. If the owner was recreated with the same name, its expectations are reset.
 func (r *replicaManager) ownerUpdated(old, owner api.Object) {
 	if old.GetUID() != owner.GetUID() {
 		r.expectations.Delete(api.KeyOf(old))
@@ -56,7 +56,7 @@ func (r *replicaManager) watchPods() {
 
 func (r *replicaManager) addPod(pod *corev1.Pod) {
 	if pod.DeletionTimestamp != nil {
-		r.deletePod(pod) // a restart of the controller may show a pod for the first time that is being deleted
+		r.deletePod(pod) // after a controller restart, a pod may already be terminating when it is first seen
 		return
 	}
 	if ref := controllerOf(pod); ref != nil {
@@ -114,7 +114,7 @@ func (r *replicaManager) enqueueMatching(pod *corev1.Pod) {
 	}
 }
 
-// createReplicas creates as many pods as are missing (upstream's manageReplicas, when there are too few).
+// createReplicas creates the missing pods (the scale-up half of upstream's manageReplicas).
 func (r *replicaManager) createReplicas(p *sim.Proc, missing int, owner api.Object,
 	template *corev1.PodTemplateSpec) error {
 	key := api.KeyOf(owner)
@@ -136,7 +136,7 @@ func (r *replicaManager) createReplicas(p *sim.Proc, missing int, owner api.Obje
 	return err
 }
 
-// deleteReplicas deletes the pods that are too many (upstream's manageReplicas, when there are).
+// deleteReplicas deletes surplus pods (the scale-down half of upstream's manageReplicas).
 func (r *replicaManager) deleteReplicas(p *sim.Proc, victims []*corev1.Pod, owner api.Object) error {
 	key, cause := api.KeyOf(owner), r.kernel.Cause()
 	keys := make([]api.Key, len(victims))
@@ -158,8 +158,8 @@ func (r *replicaManager) deleteReplicas(p *sim.Proc, victims []*corev1.Pod, owne
 	return err
 }
 
-// podsToDelete returns those of the active pods, excess at most, that their owner can do without best; related are the
-// pods that should not be left crowded on one node.
+// podsToDelete returns up to excess of the active pods, in order of preference for deletion. It prefers pods on nodes
+// that have many of the related pods.
 func (r *replicaManager) podsToDelete(active, related []*corev1.Pod, excess int) []*corev1.Pod {
 	count := min(excess, burstReplicas)
 	if count >= len(active) {
@@ -167,7 +167,7 @@ func (r *replicaManager) podsToDelete(active, related []*corev1.Pod, excess int)
 	}
 	onNode := map[string]int{}
 	for _, pod := range related {
-		if isActive(pod) && r.release.Minor >= 17 { // K@1.16, K@1.17:pkg/controller/controller_utils.go
+		if isActive(pod) && r.release.Minor >= 17 { // ranking by node was added in v1.17 (K@1.16, K@1.17:pkg/controller/controller_utils.go)
 			onNode[pod.Spec.NodeName]++
 		}
 	}

@@ -17,20 +17,20 @@ import (
 )
 
 // Models kube-controller-manager's ReplicaSet controller (pkg/controller/replicaset, v1.36): adoption, expectations,
-// slow start, the order of victims, status.
+// slow start, the order in which pods are deleted, and status.
 
 const (
-	// pkg/controller/replicaset BurstReplicas.
+	// burstReplicas limits the pod creations or deletions per sync (pkg/controller/replicaset BurstReplicas).
 	burstReplicas = 500
-	// pkg/controller/replicaset statusUpdateRetries.
+	// statusUpdateRetries is how many times a failed status update is retried, as in pkg/controller/replicaset.
 	statusUpdateRetries = 1
 )
 
-// replicaSetController is the controller.
+// replicaSetController maintains the desired number of pods for each ReplicaSet.
 type replicaSetController struct {
 	*replicaManager
 	tallies map[types.UID]*podTally
-	writes  sim.Spares[appsv1.ReplicaSet] // whose status was written
+	writes  sim.Spares[appsv1.ReplicaSet] // recycled copies from completed status updates
 }
 
 func newReplicaSetController(m *manager) *replicaSetController {
@@ -74,7 +74,7 @@ func (rsc *replicaSetController) run() {
 	}, rsc.pods, rsc.replicaSets)
 }
 
-// selects reports whether a label selector selects labels; an invalid or empty one selects nothing.
+// selects reports whether selector matches the label set. An invalid or empty selector matches nothing.
 func selects(selector *metav1.LabelSelector, set map[string]string) bool {
 	if selector == nil || len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		return false
@@ -98,7 +98,7 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 	var manageErr error
 	missing := int(replicasOf(rs.Spec.Replicas)) - count.active
 	switch {
-	case settled && missing > 0 && satisfied: // which pods there are does not matter
+	case settled && missing > 0 && satisfied: // fast path: scaling up needs only the count, not the pods
 		manageErr = rsc.createReplicas(p, missing, rs, &rs.Spec.Template)
 	case !settled || satisfied && missing < 0:
 		owned := rsc.candidates(rs)
@@ -115,7 +115,7 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 		} else if satisfied && missing < 0 {
 			manageErr = rsc.deleteReplicas(p, rsc.podsToDelete(active, rsc.relatedPods(rs), -missing), rs)
 		}
-		// Availability is a matter of time, and time has passed.
+		// Recompute availability, because it depends on the time, which has advanced.
 		count.available = availableOf(active, rs.Spec.MinReadySeconds, rsc.now())
 	}
 	status := rsc.calculateStatus(rs, count, manageErr)
@@ -141,7 +141,7 @@ func filterActive(pods []*corev1.Pod) []*corev1.Pod {
 	return active
 }
 
-// relatedPods returns the pods of all ReplicaSets of the same owner.
+// relatedPods returns the pods of all ReplicaSets that have the same owner as rs.
 func (rsc *replicaSetController) relatedPods(rs *appsv1.ReplicaSet) []*corev1.Pod {
 	related := []*appsv1.ReplicaSet{rs}
 	if uid := controllerUID(rs); uid != "" {
@@ -181,7 +181,7 @@ func isReplicaFailure(c appsv1.ReplicaSetCondition) bool {
 	return c.Type == appsv1.ReplicaSetReplicaFailure
 }
 
-// updateStatus writes a status that differs from the ReplicaSet's.
+// updateStatus writes the ReplicaSet's status if it has changed.
 func (rsc *replicaSetController) updateStatus(p *sim.Proc, rs *appsv1.ReplicaSet,
 	status appsv1.ReplicaSetStatus) error {
 	old := &rs.Status
@@ -194,7 +194,7 @@ func (rsc *replicaSetController) updateStatus(p *sim.Proc, rs *appsv1.ReplicaSet
 	status.ObservedGeneration = rs.Generation
 	for try := 0; ; try++ {
 		copied := rsc.writes.Take()
-		*copied = *rs // its status is all that is written
+		*copied = *rs // a shallow copy suffices, because only the status is written
 		copied.Status = status
 		_, err := api.UpdateStatus(p, rsc.client, copied)
 		if err == nil {
@@ -209,7 +209,7 @@ func (rsc *replicaSetController) updateStatus(p *sim.Proc, rs *appsv1.ReplicaSet
 	}
 }
 
-// replicasOf is what a number of replicas defaults to.
+// replicasOf returns *n, or the default of 1 if n is nil.
 func replicasOf(n *int32) int32 {
 	if n == nil {
 		return 1

@@ -10,21 +10,21 @@ import (
 	"ksim/sim/api"
 )
 
-// podCount is what the status of a ReplicaSet says of its pods.
+// podCount holds the pod counts reported in a ReplicaSet's status.
 type podCount struct{ active, fullyLabeled, ready, available, terminating int }
 
-// podTally is the count of a ReplicaSet's pods, kept up to date pod by pod: upstream walks over all of them for each
-// change of one, which makes a set of n pods cost n squared.
+// podTally maintains a ReplicaSet's pod counts incrementally. Upstream recounts all pods whenever one changes, which is
+// quadratic in the number of pods.
 type podTally struct {
 	podCount
-	rs    *appsv1.ReplicaSet // by whose selector and template pods were counted
-	alien int                // active pods that are to be released
+	rs    *appsv1.ReplicaSet // the ReplicaSet whose selector and template were used for counting
+	alien int                // active pods that no longer match the selector and must be released
 
-	labels        map[string]string // of the pod before: those of one template share them
-	matches, full bool              // whether the selector, and the template, have them
+	labels        map[string]string // labels of the previous pod; pods from one template share them
+	matches, full bool              // whether those labels match the selector, and include all template labels
 }
 
-// add counts a pod of the ReplicaSet in (sign +1) or out (-1).
+// add adds a pod to the tally (sign +1) or subtracts it (sign -1).
 func (t *podTally) add(pod *corev1.Pod, sign int) {
 	if pod.Namespace != t.rs.Namespace {
 		return
@@ -49,7 +49,7 @@ func (t *podTally) add(pod *corev1.Pod, sign int) {
 	}
 }
 
-// tallyPod keeps the tally of a pod's ReplicaSet, if there is one yet.
+// tallyPod updates the tally of the pod's ReplicaSet, if it has one yet.
 func (rsc *replicaSetController) tallyPod(pod *corev1.Pod, sign int) {
 	if ref := controllerOf(pod); ref != nil {
 		if t := rsc.tallies[ref.UID]; t != nil {
@@ -58,8 +58,8 @@ func (rsc *replicaSetController) tallyPod(pod *corev1.Pod, sign int) {
 	}
 }
 
-// settled returns the count of a ReplicaSet's pods, and whether it stands as it is: no pod is to be adopted or
-// released, and a ready one is available.
+// talliedCount returns the tallied pod counts of rs and whether they can be used as is. They can if no pod must be
+// adopted or released and minReadySeconds is 0.
 func (rsc *replicaSetController) settled(rs *appsv1.ReplicaSet) (podCount, bool) {
 	t := rsc.tallies[rs.UID]
 	if t == nil || t.rs.Generation != rs.Generation {
@@ -77,7 +77,7 @@ func (rsc *replicaSetController) settled(rs *appsv1.ReplicaSet) (podCount, bool)
 	return count, rs.Spec.MinReadySeconds == 0 && !adoptable && !foreign
 }
 
-// countPods counts the claimed pods of a ReplicaSet, and those that are on their way out among all that it may own.
+// countPods counts the active pods of a ReplicaSet, and its terminating pods among owned.
 func countPods(rs *appsv1.ReplicaSet, active, owned []*corev1.Pod) podCount {
 	t := podTally{rs: rs}
 	for _, pod := range active {
@@ -91,7 +91,7 @@ func countPods(rs *appsv1.ReplicaSet, active, owned []*corev1.Pod) podCount {
 	return t.podCount
 }
 
-// availableOf returns how many pods have been ready for minReadySeconds.
+// countAvailable returns how many of pods have been ready for minReadySeconds.
 func availableOf(pods []*corev1.Pod, minReadySeconds int32, now metav1.Time) int {
 	n := 0
 	for _, pod := range pods {

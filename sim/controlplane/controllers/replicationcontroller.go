@@ -12,10 +12,10 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models kube-controller-manager's ReplicationController controller (pkg/controller/replication, v1.36), the same
-// controller as for ReplicaSets, for an older kind.
+// Models kube-controller-manager's ReplicationController controller (pkg/controller/replication, v1.36): the ReplicaSet
+// controller applied to the older kind.
 
-// replicationController is the controller.
+// replicationController maintains the desired number of pods for each ReplicationController.
 type replicationController struct {
 	*replicaManager
 	controllers *controlplane.Informer[*corev1.ReplicationController]
@@ -90,7 +90,7 @@ func (rm *replicationController) sync(p *sim.Proc, key api.Key) error {
 	return manageErr
 }
 
-// status returns what is to be said of the active pods.
+// calculateStatus computes the ReplicationController's status from its active pods.
 func (rm *replicationController) status(rc *corev1.ReplicationController, active []*corev1.Pod,
 	manageErr error) corev1.ReplicationControllerStatus {
 	status := *rc.Status.DeepCopy()
@@ -124,7 +124,7 @@ func (rm *replicationController) status(rc *corev1.ReplicationController, active
 	return status
 }
 
-// updateStatus writes a status that differs from the ReplicationController's.
+// updateStatus writes the ReplicationController's status if it has changed.
 func (rm *replicationController) updateStatus(p *sim.Proc, rc *corev1.ReplicationController,
 	status corev1.ReplicationControllerStatus) error {
 	old := &rc.Status
@@ -133,7 +133,7 @@ func (rm *replicationController) updateStatus(p *sim.Proc, rc *corev1.Replicatio
 		rc.Generation == old.ObservedGeneration && len(old.Conditions) == len(status.Conditions) {
 		return nil
 	}
-	copied := *rc // its status is all that is written
+	copied := *rc // a shallow copy suffices, because only the status is written
 	copied.Status = status
 	copied.Status.ObservedGeneration = rc.Generation
 	_, err := api.UpdateStatus(p, rm.client, &copied)

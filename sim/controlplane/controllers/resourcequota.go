@@ -13,23 +13,23 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models kube-controller-manager's resource quota controller (pkg/controller/resourcequota, v1.36): it counts what a
-// namespace uses when a quota is new or changed, when something that it counts is gone, and every five minutes. API
-// servers add what is created. Upstream watches all kinds; here only those are watched that some quota counts. Leaves
-// out: custom resources.
+// Models kube-controller-manager's resource quota controller (pkg/controller/resourcequota, v1.36): it recomputes a
+// namespace's usage when a quota is created or changed, when a counted object is deleted, and every five minutes. The
+// API server adds the usage of new objects. Upstream watches all kinds; ksim watches only those that some quota counts.
+// Leaves out: custom resources.
 
-// resourceQuotaController is the controller.
+// resourceQuotaController keeps the usage in each ResourceQuota's status up to date.
 type resourceQuotaController struct {
 	*manager
 	quotas  *controlplane.Informer[*corev1.ResourceQuota]
 	byNS    *controlplane.Index[*corev1.ResourceQuota]
-	counted map[*api.Resource]countable // nil: it is not served
+	counted map[*api.Resource]countable // informers of the resources that some quota counts
 	queue   *controlplane.WorkQueue[api.Key]
 	started sim.Time
 	resync  sim.Timer
 }
 
-// countable is an informer of any type whose objects can be counted.
+// listerInformer is an informer of any object type whose cache can be read.
 type countable interface {
 	informer
 	starter
@@ -61,7 +61,7 @@ func (rq *resourceQuotaController) run() {
 	}, rq.quotas)
 }
 
-// countAgain has all quotas counted anew at the controller's next period, as long as there are any (enqueueAll).
+// scheduleResync queues all quotas at the next resync period, and repeats as long as any quota exists (enqueueAll).
 func (rq *resourceQuotaController) countAgain() {
 	period := rq.options.ResourceQuotaSyncPeriod
 	if period <= 0 || rq.resync.Pending() || rq.quotas.Len() == 0 {
@@ -76,7 +76,8 @@ func (rq *resourceQuotaController) countAgain() {
 	})
 }
 
-// informerOf returns the informer that counts a resource, and sees to it that what goes frees its quotas.
+// informerOf returns the informer for a counted resource. On first use, it registers handlers that replenish quotas
+// when usage drops.
 func (rq *resourceQuotaController) informerOf(r *api.Resource) countable {
 	if inf, known := rq.counted[r]; known {
 		return inf
@@ -99,7 +100,8 @@ func (rq *resourceQuotaController) informerOf(r *api.Resource) countable {
 	return inf
 }
 
-// frees reports whether an update may make an object use less (resource_quota_monitor.go, DefaultUpdateFilter).
+// mayReduceUsage reports whether an update may reduce an object's quota usage (resource_quota_monitor.go,
+// DefaultUpdateFilter).
 func frees(old, obj api.Object, now time.Time) bool {
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -113,7 +115,7 @@ func frees(old, obj api.Object, now time.Time) bool {
 	return false
 }
 
-// replenish queues the quotas of a namespace that count a resource.
+// replenish queues the quotas in namespace that count resource r.
 func (rq *resourceQuotaController) replenish(r *api.Resource, namespace string) {
 	if rq.byNS.Len(namespace) == 0 {
 		return
@@ -161,7 +163,7 @@ func (rq *resourceQuotaController) sync(p *sim.Proc, key api.Key) error {
 	return err
 }
 
-// count adds up what the objects of a resource use of a quota.
+// sumUsage stores in used how much of quota q the objects of resource r consume.
 func (rq *resourceQuotaController) count(q *corev1.ResourceQuota, r *api.Resource, inf countable,
 	names []corev1.ResourceName, used corev1.ResourceList) {
 	for _, name := range names {

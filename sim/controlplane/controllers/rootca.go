@@ -9,21 +9,21 @@ import (
 )
 
 // Models kube-controller-manager's root CA publisher (pkg/controller/certificates/rootcacertpublisher, v1.36): every
-// namespace has a ConfigMap with the certificate by which pods verify the API server. Leaves out: restoring a changed
-// one.
+// namespace gets a ConfigMap with the CA certificate that pods use to verify the API server. Leaves out: restoring a
+// modified ConfigMap.
 
 const (
 	rootCAName        = "kube-root-ca.crt"
 	rootCADescription = "Contains a CA bundle that can be used to verify the kube-apiserver when using internal " +
 		"endpoints such as the internal service IP or kubernetes.default.svc. No other usage is guaranteed across " +
 		"distributions of Kubernetes clusters."
-	// rootCAFile is where kubeadm has --root-ca-file point to.
+	// rootCAFile is the path that kubeadm passes as --root-ca-file.
 	rootCAFile = "/etc/kubernetes/pki/ca.crt"
-	// rootCAFrom is the release whose gate RootCAConfigMap is on first.
+	// rootCAMinor is the first minor release that enables the RootCAConfigMap feature gate by default.
 	rootCAFrom = 20
 )
 
-// rootCAPublisher is the controller.
+// rootCAPublisher creates the kube-root-ca.crt ConfigMap in every namespace.
 type rootCAPublisher struct {
 	*manager
 	namespaces *controlplane.Informer[*corev1.Namespace]
@@ -61,7 +61,7 @@ func (c *rootCAPublisher) sync(p *sim.Proc, namespace string) error {
 	}
 	certificate, err := c.process.ReadFile(rootCAFile)
 	if err != nil {
-		certificate = nil // certificates have no content of their own here
+		certificate = nil // tolerate a missing file; the certificate's content does not matter here
 	}
 	cm := &corev1.ConfigMap{Data: map[string]string{"ca.crt": string(certificate)}}
 	cm.Namespace, cm.Name = namespace, rootCAName

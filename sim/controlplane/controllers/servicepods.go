@@ -13,11 +13,12 @@ import (
 	"ksim/sim/controlplane/controllers/endpointslice"
 )
 
-// Models how the endpoints controllers find the Services that a changed pod affects, and the time since when a write is
-// due (staging/src/k8s.io/endpointslice/util controller_utils.go and trigger_time_tracker.go, v0.36). Both controllers
-// share the look at the pods, and of the pods' times only those are kept that have changed.
+// Models how the endpoints controllers find the Services that a changed pod affects, and how they compute the
+// last-change trigger time (staging/src/k8s.io/endpointslice/util controller_utils.go and trigger_time_tracker.go,
+// v0.36). Unlike upstream, both controllers share one pod handler, and trigger times are kept only for pods that have
+// changed.
 
-// servicePods relates Services and pods.
+// servicePods maps pod changes to the Services that select them. The Endpoints and EndpointSlice controllers share it.
 type servicePods struct {
 	*manager
 	services *controlplane.Informer[*corev1.Service]
@@ -26,17 +27,17 @@ type servicePods struct {
 	queues   []*serviceQueue
 }
 
-// serviceQueue is the Services that one controller has yet to sync.
+// serviceQueue holds the Services that one controller has yet to sync, and the pod changes since each one's last sync.
 type serviceQueue struct {
 	*controlplane.WorkQueue[api.Key]
-	batch  time.Duration // how long changes of pods are collected
+	batch  time.Duration // how long pod changes are batched before a sync
 	states map[api.Key]*serviceState
 }
 
-// serviceState is what is known of a Service since its last sync.
+// serviceState tracks what has changed for a Service since its last sync.
 type serviceState struct {
-	synced  *corev1.Service      // as it was when all that was to be written of its pods was; nil: it was not
-	changed map[string]time.Time // pods that have changed since, with when they had become ready or unready before
+	synced  *corev1.Service      // the Service as of its last successful sync; nil if the last sync did not complete
+	changed map[string]time.Time // pods changed since the last sync, with their previous Ready transition time
 }
 
 func newServicePods(m *manager) *servicePods {
@@ -56,7 +57,8 @@ func newServicePods(m *manager) *servicePods {
 	return sp
 }
 
-// queue returns a controller's queue, which gets each Service that changes, and those whose pods do.
+// newQueue returns a queue for one controller. A Service is added to it whenever the Service or one of its pods
+// changes.
 func (sp *servicePods) queue(limits controlplane.RateLimits, batch time.Duration) *serviceQueue {
 	q := &serviceQueue{WorkQueue: controlplane.NewWorkQueue[api.Key](sp.scope, limits), batch: batch,
 		states: map[api.Key]*serviceState{}}
@@ -69,13 +71,13 @@ func (sp *servicePods) queue(limits controlplane.RateLimits, batch time.Duration
 	return q
 }
 
-// endpointChanged reports whether what endpoints say of a pod has changed (podEndpointsChanged).
+// endpointChanged reports whether a pod change affects its endpoint (podEndpointsChanged).
 func endpointChanged(old, pod *corev1.Pod) bool {
 	return old == nil || pod == nil || old.DeletionTimestamp != nil || pod.DeletionTimestamp != nil ||
 		isPodReady(old) != isPodReady(pod) || old.Status.PodIP != pod.Status.PodIP || old.UID != pod.UID
 }
 
-// podChanged queues the Services that a pod's change is about. Either state may be nil.
+// podChanged queues the Services affected by a pod change. old is nil for a new pod, and pod is nil for a deleted one.
 func (sp *servicePods) podChanged(old, pod *corev1.Pod) {
 	changed := endpointChanged(old, pod)
 	before := readySince(old)
@@ -103,7 +105,7 @@ func (sp *servicePods) podChanged(old, pod *corev1.Pod) {
 	}
 }
 
-// readySince is when the condition Ready of a pod became what it is, zero if it has none.
+// readyTransitionTime returns the last transition time of the pod's Ready condition, or the zero time if it has none.
 func readySince(pod *corev1.Pod) time.Time {
 	if pod != nil {
 		if c := podCondition(pod, corev1.PodReady); c != nil {
@@ -117,9 +119,9 @@ func selectsPod(service *corev1.Service, pod *corev1.Pod) bool {
 	return pod != nil && len(service.Spec.Selector) > 0 && api.HasLabels(pod.Labels, service.Spec.Selector)
 }
 
-// take returns the pods that a sync is to look at, and the time that endpoints are annotated with: that of the first
-// change of their readiness that was not synced yet, zero if there is none; for a Service that was never synced, when
-// it was made. What changes from now on is the next sync's.
+// takeChanges returns the pods that a sync of service must examine, and starts collecting changes for the next sync.
+// trigger is the time for the last-change-trigger-time annotation: the earliest unsynced readiness change, zero if
+// there is none, or the creation time of a Service that was never synced.
 func (sp *servicePods) take(q *serviceQueue, service *corev1.Service) (pods endpointslice.Pods, trigger time.Time) {
 	key := api.KeyOf(service)
 	state := q.states[key]
@@ -129,7 +131,7 @@ func (sp *servicePods) take(q *serviceQueue, service *corev1.Service) (pods endp
 	}
 	changed, whole := state.changed, state.synced != service
 	state.changed, state.synced = map[string]time.Time{}, nil
-	for name, before := range changed { // any order: the earliest, and sorted below
+	for name, before := range changed { // any order: the earliest time is kept and the pods are sorted below
 		pod, ok := sp.pods.Named(key.Namespace, name)
 		if !ok || !selectsPod(service, pod) {
 			continue
@@ -148,14 +150,14 @@ func (sp *servicePods) take(q *serviceQueue, service *corev1.Service) (pods endp
 	return pods, trigger
 }
 
-// done notes that endpoints say what the pods of a Service were when they were taken.
+// markSynced records that the endpoints of service reflect the pods returned by the last takeChanges.
 func (q *serviceQueue) done(service *corev1.Service) {
 	if state := q.states[api.KeyOf(service)]; state != nil {
 		state.synced = service
 	}
 }
 
-// podsOf returns the pods that a Service selects, by name.
+// podsOf returns the pods that a Service selects, sorted by name.
 func (sp *servicePods) podsOf(service *corev1.Service) []*corev1.Pod {
 	pods := slices.DeleteFunc(sp.podsByNS.Get(service.Namespace), func(pod *corev1.Pod) bool {
 		return !selectsPod(service, pod)
@@ -168,7 +170,8 @@ func sortByName(pods []*corev1.Pod) {
 	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// annotateTrigger writes a trigger time into annotations of one's own, or takes an older one out.
+// annotateTrigger sets the last-change-trigger-time annotation, or removes it if at is zero. It modifies annotations in
+// place.
 func annotateTrigger(annotations map[string]string, at time.Time) {
 	if at.IsZero() {
 		delete(annotations, corev1.EndpointsLastChangeTriggerTime)
@@ -177,7 +180,7 @@ func annotateTrigger(annotations map[string]string, at time.Time) {
 	annotations[corev1.EndpointsLastChangeTriggerTime] = at.UTC().Format(time.RFC3339Nano)
 }
 
-// ownAnnotations returns a copy that may be changed, never nil.
+// cloneStringMap returns a modifiable copy of a label or annotation map. The result is never nil.
 func ownAnnotations(annotations map[string]string) map[string]string {
 	if copied := maps.Clone(annotations); copied != nil {
 		return copied

@@ -6,7 +6,7 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// simple is a controller with one queue and one worker, which shares the informers of the garbage collector.
+// simpleController is a controller with one queue and one worker. It shares the garbage collector's informers.
 type simple struct {
 	*manager
 	name      string
@@ -20,7 +20,7 @@ func newSimple(m *manager, name string) *simple {
 		queue: controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
 }
 
-// watch calls changed for each object of a resource that is added, updated or deleted, and returns the informer.
+// watch calls changed for each object of resource r that is added, updated or deleted, and returns the informer.
 func (c *simple) watch(r *api.Resource, changed func(api.Object)) countable {
 	inf := c.anyInformer(r)
 	inf.HandleAny(controlplane.Handler[api.Object]{OnAdd: changed, OnUpdate: func(_, obj api.Object) { changed(obj) },
@@ -33,7 +33,7 @@ func (c *simple) run() {
 	c.whenSynced(c.name, func(*sim.Proc) { c.queue.RunRetrying(c.name, 1, 0, c.sync) }, c.informers...)
 }
 
-// anyInformer returns the process's informer of a resource, whatever its Go type is.
+// anyInformer returns the shared informer for resource r, regardless of its object type.
 func (m *manager) anyInformer(r *api.Resource) countable {
 	if inf, ok := m.shared.byType[r].(countable); ok {
 		return inf
@@ -41,7 +41,7 @@ func (m *manager) anyInformer(r *api.Resource) countable {
 	return informerFor[api.Object](m, r)
 }
 
-// cached returns an object of an informer of any type; nil if it has none of that name.
+// getCached returns the named object from an untyped informer's cache as a T, or nil if it is not there.
 func cached[T api.Object](inf countable, namespace, name string) T {
 	obj, _ := inf.GetAny(api.Key{Namespace: namespace, Name: name})
 	typed, _ := obj.(T)

@@ -14,10 +14,10 @@ import (
 )
 
 // Models kube-controller-manager's StatefulSet controller (pkg/controller/statefulset, v1.36): stable identities,
-// ordered and parallel management, adoption, RollingUpdate with partition and maxUnavailable, OnDelete, start ordinals,
-// claims and their retention.
+// ordered and parallel pod management, adoption, RollingUpdate with partition and maxUnavailable, OnDelete, start
+// ordinals, and claims and their retention.
 
-// statefulSetController is the controller.
+// statefulSetController manages the pods and claims of StatefulSets.
 type statefulSetController struct {
 	*manager
 	sets    *controlplane.Informer[*appsv1.StatefulSet]
@@ -55,7 +55,7 @@ func (ssc *statefulSetController) ownerOf(pod *corev1.Pod) *appsv1.StatefulSet {
 	return ownerOf(ssc.sets, "StatefulSet", pod)
 }
 
-// podChanged queues the sets that a new, changed or deleted pod is about. old is nil for one that is new.
+// podChanged queues the StatefulSets affected by a new, updated or deleted pod. old is nil for a new pod.
 func (ssc *statefulSetController) podChanged(old, pod *corev1.Pod) {
 	if old != nil && controllerUID(old) != controllerUID(pod) {
 		if set := ssc.ownerOf(old); set != nil {
@@ -74,7 +74,7 @@ func (ssc *statefulSetController) podChanged(old, pod *corev1.Pod) {
 		return
 	}
 	if old != pod && relabelledOrReleased(old, pod) {
-		for i := range ssc.sets.Len() { // an orphan: whoever might adopt it
+		for i := range ssc.sets.Len() { // queue every StatefulSet that might adopt the orphan
 			if set := ssc.sets.At(i); set.Namespace == pod.Namespace && selects(set.Spec.Selector, pod.Labels) {
 				ssc.queue.Add(api.KeyOf(set))
 			}
@@ -111,7 +111,7 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	awaited := s.ready
-	if !ssc.release.StatefulSetHealthyIsAged { // so nothing waits for a pod that is to be removed
+	if !ssc.release.StatefulSetHealthyIsAged { // older releases compare with spec.replicas, so a condemned pod causes no requeue
 		awaited = replicasOf(set.Spec.Replicas)
 	}
 	if set.Spec.MinReadySeconds > 0 && awaited != s.available {
@@ -120,19 +120,19 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 	return nil
 }
 
-// statefulSync is one sync of one StatefulSet.
+// statefulSetSync holds the state of one sync of a StatefulSet.
 type statefulSync struct {
 	*statefulSetController
 	set              *appsv1.StatefulSet
 	current, update  *appsv1.ControllerRevision
-	replicas         []*corev1.Pod // by ordinal, from the first one on; nil where there is none
-	condemned        []*corev1.Pod // beyond the replicas, highest ordinal first
+	replicas         []*corev1.Pod // pods indexed by ordinal minus the start ordinal; nil where a pod is missing
+	condemned        []*corev1.Pod // pods outside the desired ordinal range, highest ordinal first
 	all              []*corev1.Pod
-	updating         int32 // pods that were deleted for the update
+	updating         int32 // number of pods deleted for the rolling update
 	ready, available int32
 }
 
-// run brings the set closer to what it should be, and writes its status.
+// run takes the next steps toward the StatefulSet's desired state and writes its status.
 func (s *statefulSync) run(p *sim.Proc) error {
 	s.sortPods()
 	if s.set.DeletionTimestamp != nil {
@@ -146,9 +146,9 @@ func (s *statefulSync) run(p *sim.Proc) error {
 	return statusErr
 }
 
-// sortPods finds the pods of the ordinals that there should be, and those beyond.
+// sortPods splits the pods into replicas, whose ordinals are in the desired range, and condemned pods.
 func (s *statefulSync) sortPods() {
-	// An object from a snapshot of etcd has not been validated.
+	// Cap the count, because an object restored from an etcd snapshot has not been validated.
 	s.replicas = make([]*corev1.Pod, min(replicasOf(s.set.Spec.Replicas), validation.MaxPods))
 	for _, pod := range s.all {
 		_, n := splitOrdinal(pod.Name)
@@ -166,7 +166,7 @@ func (s *statefulSync) sortPods() {
 	})
 }
 
-// start is the ordinal of the first replica.
+// startOrdinal returns the ordinal of the first replica.
 func (s *statefulSync) start() int {
 	if s.set.Spec.Ordinals == nil || !s.release.StatefulSetStartOrdinal {
 		return 0
@@ -174,7 +174,7 @@ func (s *statefulSync) start() int {
 	return int(s.set.Spec.Ordinals.Start)
 }
 
-// updateStatus writes the status that the pods make, if it differs. nil pods are not counted.
+// updateStatus computes the StatefulSet's status from pods and writes it if it has changed. It skips nil pods.
 func (s *statefulSync) updateStatus(p *sim.Proc, pods []*corev1.Pod) error {
 	status := appsv1.StatefulSetStatus{ObservedGeneration: s.set.Generation, CurrentRevision: s.current.Name,
 		UpdateRevision: s.update.Name, CollisionCount: new(int32), Conditions: s.set.Status.Conditions}
@@ -217,10 +217,10 @@ func (s *statefulSync) updateStatus(p *sim.Proc, pods []*corev1.Pod) error {
 	return err
 }
 
-// completeUpdate makes the update revision the current one when all replicas have it and are ready.
+// completeUpdate makes the update revision the current one once all replicas are updated and ready.
 func (s *statefulSync) completeUpdate(status *appsv1.StatefulSetStatus) {
 	wanted := replicasOf(s.set.Spec.Replicas)
-	if !s.release.StatefulSetReplacesSucceeded { // the same change: kubernetes PR 121389, stateful_set_utils.go
+	if !s.release.StatefulSetReplacesSucceeded { // both behaviors changed in kubernetes PR 121389 (stateful_set_utils.go)
 		wanted = status.Replicas
 	}
 	if s.set.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType &&

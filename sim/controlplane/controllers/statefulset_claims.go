@@ -14,15 +14,16 @@ import (
 )
 
 // Models the claims of a StatefulSet's pods (pkg/controller/statefulset/stateful_pod_control.go and
-// stateful_set_utils.go, v1.36): each ordinal has its own, which outlive its pods; persistentVolumeClaimRetentionPolicy
-// makes the set or the pod their owner, and the garbage collector does the rest.
+// stateful_set_utils.go, v1.36): each ordinal has its own claims, which outlive its pods.
+// persistentVolumeClaimRetentionPolicy can make the StatefulSet or the pod their owner, so that the garbage collector
+// deletes them.
 
-// claimOf returns the name of the claim that a template makes for a pod.
+// statefulClaimName returns the name of the claim that a volume claim template produces for the named pod.
 func claimOf(template *corev1.PersistentVolumeClaim, pod string) string {
 	return template.Name + "-" + pod
 }
 
-// createClaims makes the claims of a pod that are not there.
+// createClaims creates the pod's missing claims.
 func (s *statefulSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 	cause := s.kernel.Cause()
 	for i := range s.set.Spec.VolumeClaimTemplates {
@@ -39,7 +40,7 @@ func (s *statefulSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 		made.ObjectMeta = metav1.ObjectMeta{Namespace: s.set.Namespace, Name: name, Annotations: made.Annotations,
 			Labels: ownAnnotations(made.Labels), OwnerReferences: s.claimOwners(pod)}
 		if s.set.Spec.Selector != nil {
-			for key, value := range s.set.Spec.Selector.MatchLabels { // any order: a copy
+			for key, value := range s.set.Spec.Selector.MatchLabels { // any order: entries are copied into another map
 				made.Labels[key] = value
 			}
 		}
@@ -56,7 +57,7 @@ func (s *statefulSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 	return nil
 }
 
-// claimOwners returns who owns the claims of a pod (updateClaimOwnerRefForSetAndPod).
+// claimOwners returns the owner references that the pod's claims should have (updateClaimOwnerRefForSetAndPod).
 func (s *statefulSync) claimOwners(pod *corev1.Pod) []metav1.OwnerReference {
 	policy := s.set.Spec.PersistentVolumeClaimRetentionPolicy
 	if policy == nil || !s.release.StatefulSetPVCPolicy {
@@ -74,7 +75,7 @@ func (s *statefulSync) claimOwners(pod *corev1.Pod) []metav1.OwnerReference {
 	return nil
 }
 
-// ownClaims has the claims of a pod owned as the retention policy says.
+// updateClaimOwners updates the owner references of the pod's claims to match the retention policy.
 func (s *statefulSync) ownClaims(p *sim.Proc, pod *corev1.Pod) error {
 	if s.set.Spec.PersistentVolumeClaimRetentionPolicy == nil || !s.release.StatefulSetPVCPolicy {
 		return nil

@@ -14,10 +14,11 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models pkg/controller/statefulset stateful_set_control.go, stateful_set_utils.go and stateful_pod_control.go, v1.36:
-// what one sync of a StatefulSet does to its pods.
+// Models how a sync of a StatefulSet manages its pods (pkg/controller/statefulset stateful_set_control.go,
+// stateful_set_utils.go and stateful_pod_control.go, v1.36).
 
-// splitOrdinal splits the name of a StatefulSet's pod into the set's name and the ordinal, -1 if it has none.
+// splitOrdinal splits a StatefulSet pod's name into the StatefulSet's name and the ordinal. The ordinal is -1 if the
+// name has none.
 func splitOrdinal(pod string) (set string, ordinal int) {
 	i := strings.LastIndexByte(pod, '-')
 	if i < 0 {
@@ -39,7 +40,8 @@ func (s *statefulSync) isUnavailable(pod *corev1.Pod) bool {
 	return pod == nil || pod.DeletionTimestamp != nil || !isPodAvailable(pod, s.set.Spec.MinReadySeconds, s.now())
 }
 
-// isUnhealthy reports whether a replica is unavailable. Before v1.34 it was enough to be ready.
+// isUnhealthy reports whether a replica is missing, terminating or not available. Before v1.34, being ready was enough
+// to count as healthy.
 func (s *statefulSync) isUnhealthy(pod *corev1.Pod) bool {
 	if s.release.StatefulSetHealthyIsAged {
 		return s.isUnavailable(pod)
@@ -47,8 +49,8 @@ func (s *statefulSync) isUnhealthy(pod *corev1.Pod) bool {
 	return pod == nil || pod.DeletionTimestamp != nil || !isRunningAndReady(pod)
 }
 
-// advance does what is to be done next: to one ordinal after the other, until one must be waited for, or, under the
-// policy Parallel, to all.
+// reconcilePods creates, deletes and updates pods. It processes one ordinal at a time and stops at the first that it
+// must wait for, unless the pod management policy is Parallel.
 func (s *statefulSync) advance(p *sim.Proc) error {
 	monotonic := s.set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
 	firstUnavailable := s.firstUnavailable()
@@ -67,7 +69,8 @@ func (s *statefulSync) advance(p *sim.Proc) error {
 	return s.rollingUpdate(p)
 }
 
-// forAll calls fn for each index: monotonic in order, until it says to wait; else in batches that double.
+// forAll calls fn for each index from 0 to n-1. If monotonic is true, it goes in order and stops when fn asks to wait.
+// Otherwise it uses slow-start batches.
 func (s *statefulSync) forAll(p *sim.Proc, n int, monotonic bool,
 	fn func(p *sim.Proc, i int) (wait bool, err error)) (bool, error) {
 	if monotonic || !s.release.StatefulSetParallelBatches {
@@ -87,7 +90,7 @@ func (s *statefulSync) forAll(p *sim.Proc, n int, monotonic bool,
 	return err != nil, err
 }
 
-// firstUnavailable is the unhealthy pod with the lowest ordinal, nil if there is none.
+// firstUnavailable returns the unhealthy pod with the lowest ordinal, or nil.
 func (s *statefulSync) firstUnavailable() *corev1.Pod {
 	for _, pod := range s.replicas {
 		if s.isUnhealthy(pod) {
@@ -102,7 +105,7 @@ func (s *statefulSync) firstUnavailable() *corev1.Pod {
 	return nil
 }
 
-// processReplica sees to one ordinal; wait says that nothing further may be done in order.
+// processReplica reconciles the pod of one ordinal. wait reports that ordered processing must stop here.
 func (s *statefulSync) processReplica(p *sim.Proc, i int, monotonic bool) (wait bool, err error) {
 	pod := s.replicas[i]
 	if pod != nil && (pod.Status.Phase == corev1.PodFailed ||
@@ -141,8 +144,8 @@ func (s *statefulSync) processReplica(p *sim.Proc, i int, monotonic bool) (wait 
 	return false, nil
 }
 
-// recreate deletes a pod that has ended. wait: the one that takes its place is made when the object is gone; old
-// releases make it at once.
+// recreate deletes a terminated pod. wait reports that its replacement must wait until the object is gone; old releases
+// create the replacement immediately.
 func (s *statefulSync) recreate(p *sim.Proc, pod *corev1.Pod) (wait bool, err error) {
 	if s.release.StatefulSetAwaitsEnded {
 		if pod.DeletionTimestamp == nil {
@@ -172,12 +175,13 @@ func (s *statefulSync) processCondemned(p *sim.Proc, pod, firstUnavailable *core
 	case pod.DeletionTimestamp != nil:
 		return monotonic, nil
 	case monotonic && s.isUnavailable(pod) && pod != firstUnavailable:
-		return true, nil // something before it is not well: nothing is scaled down
+		return true, nil // do not scale down while a pod with a lower ordinal is unhealthy
 	}
 	return true, s.delete(p, pod)
 }
 
-// create makes the pod of an ordinal from the template that it should have: below the partition the current one's.
+// createPod creates the pod with ordinal n. It uses the current revision below the partition, and the update revision
+// otherwise.
 func (s *statefulSync) create(p *sim.Proc, n int) (*corev1.Pod, error) {
 	revision := s.update
 	if rolling := s.set.Spec.UpdateStrategy.RollingUpdate; rolling != nil {
@@ -225,7 +229,7 @@ func (s *statefulSync) create(p *sim.Proc, n int) (*corev1.Pod, error) {
 	return created, nil
 }
 
-// identify labels a pod with its name and ordinal.
+// setIdentityLabels labels a pod with its name and ordinal.
 func (s *statefulSync) identify(pod *corev1.Pod) {
 	if pod.Labels == nil {
 		pod.Labels = map[string]string{}
@@ -236,7 +240,7 @@ func (s *statefulSync) identify(pod *corev1.Pod) {
 	}
 }
 
-// delete deletes a pod of the set.
+// deletePod deletes a pod of the StatefulSet and records an Event.
 func (s *statefulSync) delete(p *sim.Proc, pod *corev1.Pod) error {
 	err := api.DeleteObject[*corev1.Pod](p, s.client, api.KeyOf(pod), api.DeleteOptions{})
 	if err != nil {
@@ -252,8 +256,8 @@ func (s *statefulSync) delete(p *sim.Proc, pod *corev1.Pod) error {
 	return nil
 }
 
-// rollingUpdate deletes the highest outdated pods above the partition: one, when all above it are available, or as many
-// as maxUnavailable leaves room for.
+// rollingUpdate deletes outdated pods from the highest ordinal down to the partition. It deletes one pod once all
+// higher ones are available, or as many as maxUnavailable allows.
 func (s *statefulSync) rollingUpdate(p *sim.Proc) error {
 	partition, room := 0, 1
 	rolling := s.set.Spec.UpdateStrategy.RollingUpdate

@@ -13,7 +13,8 @@ import (
 	"ksim/sim/api"
 )
 
-// newSet starts the controllers with a StatefulSet db of three replicas, whose pods are ready only when a test says so.
+// newStatefulSetFixture starts the controllers with a three-replica StatefulSet named db. Its pods become ready only
+// through setReady.
 func newSet(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *bench {
 	b := newBench(t, 1, "v1.36")
 	labels, replicas := map[string]string{"app": "db"}, int32(3)
@@ -31,7 +32,7 @@ func newSet(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *bench {
 
 func (b *bench) later() { b.at(b.kernel.Now().Duration() + 5*time.Second) }
 
-// turn makes pods ready, or not, and lets the controllers react.
+// setReady sets the Ready condition of the named pods and lets the controllers react.
 func (b *bench) turn(status corev1.ConditionStatus, names ...string) {
 	for _, name := range names {
 		pod := b.pod(name).DeepCopy()
@@ -50,7 +51,7 @@ func (b *bench) changeSet(edit func(*appsv1.StatefulSetSpec)) {
 	b.later()
 }
 
-// images returns the pods with their images.
+// podImages returns a space-separated list of "pod=image" for all pods.
 func (b *bench) images() string {
 	var all []string
 	for _, pod := range b.pods() {
@@ -59,7 +60,8 @@ func (b *bench) images() string {
 	return strings.Join(all, " ")
 }
 
-// A database's second member wants to find the first one: each pod is made when all before it are ready.
+// By default, each pod is created only when all pods before it are ready, so that, for example, a database's second
+// replica can find the first.
 func TestStatefulSetMakesItsPodsInOrderUnlessItIsParallel(t *testing.T) {
 	b := newSet(t, func(*appsv1.StatefulSetSpec) {})
 	require.Equal(t, "db-0", podNames(b.pods()))
@@ -75,7 +77,7 @@ func TestStatefulSetMakesItsPodsInOrderUnlessItIsParallel(t *testing.T) {
 	require.Equal(t, "db-0 db-1 db-2", podNames(b.pods()))
 }
 
-// Scaled down, a set loses its last pod first, and none while another one that is to go is not well.
+// A StatefulSet scales down from the highest ordinal, and pauses while another condemned pod is unhealthy.
 func TestStatefulSetIsScaledDownOnlyWhileItIsWell(t *testing.T) {
 	b := newSet(t, func(spec *appsv1.StatefulSetSpec) { spec.PodManagementPolicy = appsv1.ParallelPodManagement })
 	b.changeSet(func(spec *appsv1.StatefulSetSpec) { spec.PodManagementPolicy = appsv1.OrderedReadyPodManagement })
@@ -87,7 +89,8 @@ func TestStatefulSetIsScaledDownOnlyWhileItIsWell(t *testing.T) {
 	require.Equal(t, "db-0", podNames(b.pods()))
 }
 
-// A rollout begins with the last pod, goes on when its successor is ready, and ends at the partition.
+// A rolling update starts with the highest ordinal, continues when the replacement is ready, and stops at the
+// partition.
 func TestStatefulSetIsUpdatedOneByOneDownToItsPartition(t *testing.T) {
 	partition := int32(1)
 	b := newSet(t, func(spec *appsv1.StatefulSetSpec) {

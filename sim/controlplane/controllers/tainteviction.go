@@ -14,40 +14,40 @@ import (
 )
 
 // Models kube-controller-manager's taint eviction controller (pkg/controller/tainteviction, v1.36; part of the node
-// lifecycle controller before v1.29): deletes pods from nodes with NoExecute taints, when their tolerations expire.
-// Timers are kept in memory and start when this process sees the taint. Leaves out: the hash of nodes to workers,
-// because lookups take no time here; the race in which it misses that a pod is gone, and never evicts the next pod of
-// that name.
+// lifecycle controller before v1.29): it deletes pods from nodes with NoExecute taints when their tolerations expire.
+// Timers are kept in memory and start when this process sees the taint. Leaves out: sharding nodes over workers,
+// because lookups take no time here; the race in which the controller misses a pod's deletion and never evicts the next
+// pod with that name.
 
 const (
-	// tainteviction retries and the sleep between them.
+	// Number of attempts to delete a pod and the delay between them, as in pkg/controller/tainteviction.
 	podDeleteTries = 5
 	podDeleteRetry = 10 * time.Millisecond
 )
 
-// taintEviction is the controller.
+// taintEvictionController deletes pods that do not, or no longer, tolerate their node's NoExecute taints.
 type taintEviction struct {
 	*manager
 	events  *controlplane.Recorder
-	tainted map[string][]corev1.Taint // NoExecute taints by node
+	tainted map[string][]corev1.Taint // NoExecute taints, by node name
 	work    map[api.Key]*timedWork
 	running bool
 }
 
-// timedWork is a deletion that is due, or under way, or done and remembered.
+// timedEviction is a pod deletion that is scheduled, in progress or completed.
 type timedWork struct {
 	createdAt sim.Time
 	timer     sim.Timer
 	fired     bool
 }
 
-// eviction is what is known of why a pod is to go.
+// evictionInfo describes why a pod is being evicted, for Events and the trace.
 type eviction struct {
 	pod   *corev1.Pod
 	node  string
-	taint sim.EventID // the write of the taint
+	taint sim.EventID // trace event of the write that added the taint
 	taken time.Duration
-	name  string // of the taint
+	name  string // key of the taint
 }
 
 func newTaintEviction(m *manager) *taintEviction {
@@ -145,7 +145,7 @@ func sameTolerations(a, b []corev1.Toleration) bool {
 	})
 }
 
-// minTolerationTime returns how long a pod tolerates the taints that the used tolerations are for; for ever: -1.
+// minTolerationTime returns the shortest tolerationSeconds among the given tolerations, or -1 if they tolerate forever.
 func minTolerationTime(used []*corev1.Toleration) time.Duration {
 	least := int64(-1)
 	for _, t := range used {
@@ -162,7 +162,7 @@ func minTolerationTime(used []*corev1.Toleration) time.Duration {
 	return time.Duration(least) * time.Second
 }
 
-// processPodOnNode decides when a pod on a tainted node is to go.
+// processPodOnNode schedules or cancels the eviction of a pod on a tainted node.
 func (tc *taintEviction) processPodOnNode(pod *corev1.Pod, taints []corev1.Taint) {
 	now := tc.kernel.Now()
 	e := eviction{pod: pod, node: pod.Spec.NodeName, taint: tc.taintWrite(pod.Spec.NodeName), name: taints[0].Key}
@@ -198,7 +198,7 @@ func (tc *taintEviction) taintWrite(name string) sim.EventID {
 	return tc.kernel.Cause()
 }
 
-// add sets the timer for a pod's deletion; one that has a timer keeps it.
+// scheduleEviction starts the timer for a pod's deletion, unless the pod already has one.
 func (tc *taintEviction) add(e eviction, createdAt sim.Time, wait time.Duration) {
 	key := api.KeyOf(e.pod)
 	if tc.work[key] != nil {
@@ -227,7 +227,7 @@ func (tc *taintEviction) add(e eviction, createdAt sim.Time, wait time.Duration)
 	work.timer = tc.scope.After(wait, setting, fire)
 }
 
-// cancel takes a pod's timer back, and says so if it was still running.
+// cancel cancels a pod's scheduled eviction, and records an Event if it had not fired yet.
 func (tc *taintEviction) cancel(pod *corev1.Pod) {
 	key := api.KeyOf(pod)
 	work := tc.work[key]
@@ -245,13 +245,13 @@ func (tc *taintEviction) cancel(pod *corev1.Pod) {
 			Details: sim.Details{How: "Cancelled"}}})
 }
 
-// named is a pod as this controller's events refer to it: by its name alone, so that kubectl describe does not find
-// them.
+// podRefWithoutUID returns a pod with only its namespace and name, which is how this controller's Events refer to pods.
+// As a result, kubectl describe does not show them.
 func named(pod *corev1.Pod) *corev1.Pod {
 	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}
 }
 
-// deletePod marks the pod as disrupted and deletes it with its own grace. Budgets are not asked.
+// deletePod marks the pod as disrupted and deletes it with its normal grace period. It ignores PodDisruptionBudgets.
 func (tc *taintEviction) deletePod(p *sim.Proc, e eviction) (deleted bool) {
 	if tc.kernel.Broken("eviction") {
 		return true
@@ -264,7 +264,7 @@ func (tc *taintEviction) deletePod(p *sim.Proc, e eviction) (deleted bool) {
 		trace.Wait = e.taken
 		trace.Setting = "tolerationSeconds"
 	}
-	if pod, ok := tc.pods.Get(key); ok && pod.DeletionTimestamp != nil { // somebody else has deleted it before
+	if pod, ok := tc.pods.Get(key); ok && pod.DeletionTimestamp != nil { // the pod is already being deleted
 		trace = sim.Event{Level: sim.Detail, Related: trace.Related, Cause: e.taint, Details: sim.Details{Name: e.name}}
 	}
 	id := tc.events.Record(controlplane.Event{Resource: api.Pods, Object: named(e.pod), Reason: "TaintManagerEviction",
@@ -298,8 +298,8 @@ func (tc *taintEviction) addConditionAndDelete(p *sim.Proc, key api.Key) error {
 	return api.DeleteObject[*corev1.Pod](p, tc.client, key, api.DeleteOptions{})
 }
 
-// markDisrupted sets the condition DisruptionTarget on a pod, unless reason is "", and its phase, unless that is "".
-// Upstream patches what it changes, and so does not lose against another write: here the pod is read again then.
+// markDisrupted sets a pod's DisruptionTarget condition, unless reason is "", and its phase, unless phase is "". It
+// rereads the pod and retries on conflict, because upstream uses a patch, which cannot conflict.
 func (m *manager) markDisrupted(p *sim.Proc, pod *corev1.Pod, reason, message string, phase corev1.PodPhase) error {
 	cause, uid := m.kernel.Cause(), pod.UID
 	for {
@@ -307,7 +307,7 @@ func (m *manager) markDisrupted(p *sim.Proc, pod *corev1.Pod, reason, message st
 		if reason != "" {
 			condition := corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: reason,
 				Message: message, LastTransitionTime: m.now()}
-			if m.release.Minor >= 34 { // PodObservedGenerationTracking, beta on 1.34
+			if m.release.Minor >= 34 { // PodObservedGenerationTracking is beta and on by default since v1.34
 				condition.ObservedGeneration = pod.Generation
 			}
 			changed = setPodCondition(copied, condition)

@@ -16,7 +16,8 @@ import (
 // RemoveTaintOffNode, pkg/controller/util/node SwapNodeControllerTaint, v1.36).
 
 const (
-	// pkg/controller/controller_utils.go UpdateTaintBackoff: 5 steps of 100 ms, jitter 1.0.
+	// Taint updates are tried 5 times, 100ms apart with a jitter of 1.0 (pkg/controller/controller_utils.go
+	// UpdateTaintBackoff).
 	taintTries   = 5
 	taintBackoff = 100 * time.Millisecond
 )
@@ -25,8 +26,8 @@ func hasTaint(node *corev1.Node, key string, effect corev1.TaintEffect) bool {
 	return slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == key && t.Effect == effect })
 }
 
-// swapTaints puts taints on a node and takes others off, by their keys, all with one effect; two writes, as upstream's.
-// It reports whether both worked. A taint that is there already gets a new time.
+// swapTaints adds and removes taints with the given keys and effect, in two writes as upstream does. It reports whether
+// both succeeded. A taint that already exists gets a new timestamp.
 func (m *manager) swapTaints(p *sim.Proc, node *corev1.Node, effect corev1.TaintEffect, add, remove []string) bool {
 	stamp := m.now()
 	if len(add) > 0 && !m.changeTaints(p, node.Name, func(taints []corev1.Taint) ([]corev1.Taint, bool) {
@@ -48,7 +49,8 @@ func (m *manager) swapTaints(p *sim.Proc, node *corev1.Node, effect corev1.Taint
 	return m.removeTaints(p, node, effect, remove)
 }
 
-// removeTaints takes taints off a node. It asks the API only when the node, as it was seen, has one of them.
+// removeTaints removes taints from a node and reports whether it succeeded. It sends no request if the cached node has
+// none of them.
 func (m *manager) removeTaints(p *sim.Proc, node *corev1.Node, effect corev1.TaintEffect, keys []string) bool {
 	listed := func(t corev1.Taint) bool { return t.Effect == effect && slices.Contains(keys, t.Key) }
 	if !slices.ContainsFunc(node.Spec.Taints, listed) {
@@ -60,8 +62,8 @@ func (m *manager) removeTaints(p *sim.Proc, node *corev1.Node, effect corev1.Tai
 	})
 }
 
-// changeTaints reads a node, the first time from the API server's cache, changes its taints and writes it back, again
-// when it lost against another write.
+// changeTaints reads a node, applies change to its taints and writes it back, retrying on conflict. The first read is
+// served from the API server's cache.
 func (m *manager) changeTaints(p *sim.Proc, name string, change func([]corev1.Taint) ([]corev1.Taint, bool)) bool {
 	cause := m.kernel.Cause()
 	for try := range taintTries {
@@ -80,7 +82,7 @@ func (m *manager) changeTaints(p *sim.Proc, name string, change func([]corev1.Ta
 		if !changed {
 			return true
 		}
-		copied := *node // its taints are all that changes
+		copied := *node // a shallow copy suffices, because only the taints change
 		copied.Spec.Taints = taints
 		if _, err = api.UpdateObject(p, m.client, &copied); err == nil {
 			return true
@@ -104,7 +106,7 @@ func matchingTolerations(taints []corev1.Taint, tolerations []corev1.Toleration)
 	return used, true
 }
 
-// nodeCondition returns a condition of the node, nil if it has none of that type.
+// nodeCondition returns the node's condition of the given type, or nil.
 func nodeCondition(node *corev1.Node, kind corev1.NodeConditionType) *corev1.NodeCondition {
 	for i := range node.Status.Conditions {
 		if node.Status.Conditions[i].Type == kind {
@@ -119,7 +121,7 @@ func isNodeReady(node *corev1.Node) bool {
 	return c != nil && c.Status == corev1.ConditionTrue
 }
 
-// nodeReference names a node that may be gone, for events.
+// nodeReference returns a Node with only a name and UID, for use in Events. node may be nil if it has been deleted.
 func nodeReference(name string, node *corev1.Node) *corev1.Node {
 	ref := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	if node != nil {

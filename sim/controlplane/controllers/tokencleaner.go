@@ -12,9 +12,9 @@ import (
 )
 
 // Models kube-controller-manager's token cleaner (pkg/controller/bootstrap/tokencleaner.go, v1.36): bootstrap tokens
-// are deleted when they expire, and with them what they own, as the certificates that kubeadm has uploaded.
+// are deleted when they expire, along with the objects that they own, such as the certificates uploaded by kubeadm.
 
-// tokenCleaner is the controller.
+// tokenCleaner is the controller that deletes expired bootstrap tokens.
 type tokenCleaner struct {
 	*manager
 	secrets *controlplane.Informer[*corev1.Secret]
@@ -45,9 +45,9 @@ func (c *tokenCleaner) sync(p *sim.Proc, key api.Key) error {
 	}
 	text := s.Data["expiration"]
 	if len(text) == 0 {
-		return nil // it is for ever
+		return nil // the token never expires
 	}
-	// One whose time cannot be read has expired, too (cluster-bootstrap util/secrets GetExpiration).
+	// A token with an unparsable expiration counts as expired (cluster-bootstrap util/secrets GetExpiration).
 	if at, err := time.Parse(time.RFC3339, string(text)); err == nil {
 		if left := at.Sub(c.process.Machine().Clock().Now()); left > 0 {
 			c.queue.AddAfter(key, left)

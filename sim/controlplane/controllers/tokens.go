@@ -18,9 +18,9 @@ import (
 )
 
 // Models kube-controller-manager's tokens controller (pkg/controller/serviceaccount/tokens_controller.go, v1.36): a
-// Secret of the type service-account-token gets a token, and is deleted if its account does not exist. The token is one
-// of the TokenRequest API, bound to the Secret and good for a century. Leaves out: the Secret that each account got by
-// itself up to v1.23.
+// Secret of type service-account-token gets a token, and is deleted if its ServiceAccount does not exist. The token
+// comes from the TokenRequest API, is bound to the Secret and is valid for a century. Leaves out: the Secret that each
+// ServiceAccount got automatically up to v1.23.
 
 const centurySeconds = int64(100 * 365 * 24 * time.Hour / time.Second)
 
@@ -48,7 +48,7 @@ func newTokensController(m *manager) controller {
 		}
 		name := s.Annotations[corev1.ServiceAccountNameKey]
 		account, err := cached[*corev1.ServiceAccount](accounts, key.Namespace, name), error(nil)
-		if account == nil { // the cache may be behind
+		if account == nil { // the cache may be stale
 			account, err = api.GetObject[*corev1.ServiceAccount](p, c.client, key.Namespace, name)
 		}
 		switch {
@@ -84,8 +84,8 @@ func (m *manager) fillToken(p *sim.Proc, s *corev1.Secret, account *corev1.Servi
 	return err
 }
 
-// Models kube-controller-manager's bootstrap signer (pkg/controller/bootstrap/bootstrapsigner.go, v1.36): the ConfigMap
-// cluster-info has a signature for each bootstrap token, by which a joining node recognises its cluster.
+// Models kube-controller-manager's bootstrap signer (pkg/controller/bootstrap/bootstrapsigner.go, v1.36): the
+// cluster-info ConfigMap gets a signature for each bootstrap token, which a joining node uses to verify the cluster.
 
 func newBootstrapSigner(m *manager) controller {
 	c, info := newSimple(m, "bootstrap-signer"), api.Key{Namespace: metav1.NamespacePublic, Name: "cluster-info"}
@@ -125,7 +125,7 @@ func newBootstrapSigner(m *manager) controller {
 	return c
 }
 
-// detachedSignature is a JSON Web Signature without its payload (RFC 7515, appendix F).
+// detachedSignature returns a JSON Web Signature of content with the payload omitted (RFC 7515, appendix F).
 func detachedSignature(content, id string, key []byte) string {
 	text := base64.RawURLEncoding.EncodeToString
 	header := text([]byte(`{"alg":"HS256","kid":"` + id + `"}`))

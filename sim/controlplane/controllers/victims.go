@@ -8,15 +8,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// victimOrder sorts pods by how well they can be done without (pkg/controller ActivePodsWithRanks).
+// podDeletionOrder sorts pods by preference for deletion during a scale-down (pkg/controller ActivePodsWithRanks).
 type victimOrder struct {
 	now         time.Time
-	rank        map[string]int // how many related pods are on a node
-	logarithmic bool           // ages are compared in powers of two
-	cost        bool           // the annotation pod-deletion-cost counts
+	rank        map[string]int // number of related pods on each node
+	logarithmic bool           // compare ages on a base-2 logarithmic scale
+	cost        bool           // honor the pod-deletion-cost annotation
 }
 
-// compare is negative when a goes before b.
+// compare returns a negative number if a should be deleted before b.
 func (o *victimOrder) compare(a, b *corev1.Pod) int {
 	if (a.Spec.NodeName == "") != (b.Spec.NodeName == "") {
 		return boolFirst(a.Spec.NodeName == "")
@@ -51,7 +51,8 @@ func (o *victimOrder) compare(a, b *corev1.Pod) int {
 	return 0
 }
 
-// younger lets what began later go first; by powers of two of the age, then by UID, where that is the rule.
+// compareAge orders the pod with the later timestamp first. In logarithmic mode, ages within the same power of two are
+// equal and the UID breaks the tie.
 func (o *victimOrder) younger(x, y time.Time, a, b *corev1.Pod) int {
 	if !o.logarithmic || x.IsZero() || y.IsZero() {
 		if x.IsZero() || y.IsZero() {
@@ -65,7 +66,7 @@ func (o *victimOrder) younger(x, y time.Time, a, b *corev1.Pod) int {
 	return boolFirst(a.UID < b.UID)
 }
 
-// log2 is the whole part of the binary logarithm of an age, -1 for none.
+// log2 returns the integer base-2 logarithm of age, or -1 if age is not positive.
 func log2(age time.Duration) int {
 	if age <= 0 {
 		return -1
@@ -73,6 +74,7 @@ func log2(age time.Duration) int {
 	return bits.Len64(uint64(age)) - 1
 }
 
+// boolFirst converts a less-than result to a comparison result: -1 if first is true, otherwise 1.
 func boolFirst(first bool) int {
 	if first {
 		return -1

@@ -15,29 +15,30 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models kube-controller-manager's PersistentVolume controller (pkg/controller/volume/persistentvolume, v1.36) and a
-// provisioner for every StorageClass that creates volumes at once: claims are bound to matching or new volumes, and
-// volumes without a claim are kept or deleted. Leaves out: snapshots, selectors, recycling, volumes that
-// only some nodes reach.
+// Models kube-controller-manager's PersistentVolume controller (pkg/controller/volume/persistentvolume, v1.36): claims
+// are bound to matching or newly provisioned volumes, and released volumes are retained or deleted. Every StorageClass
+// has a provisioner that creates volumes instantly. Leaves out: snapshots, selectors, recycling, volumes that only some
+// nodes can reach.
 
 const (
-	// pkg/volume/util: what the scheduler tells the provisioner, and who made a volume.
+	// Annotations that record the scheduler's chosen node, a volume's provisioner, and the state of a binding
+	// (pkg/volume/util).
 	selectedNode  = "volume.kubernetes.io/selected-node"
 	provisionedBy = "pv.kubernetes.io/provisioned-by"
 	boundByUs     = "pv.kubernetes.io/bound-by-controller"
 	bindCompleted = "pv.kubernetes.io/bind-completed"
 )
 
-// pvResync is how often the controller looks again at claims without a volume (--pvclaimbinder-sync-period, v1.36).
+// pvResync is the interval at which unbound claims are retried (--pvclaimbinder-sync-period, v1.36).
 const pvResync = 15 * time.Second
 
-// volumeController is the controller.
+// volumeController binds PersistentVolumeClaims to PersistentVolumes and provisions new volumes.
 type volumeController struct {
 	*manager
 	claims  *controlplane.Informer[*corev1.PersistentVolumeClaim]
 	volumes *controlplane.Informer[*corev1.PersistentVolume]
 	classes *controlplane.Informer[*storagev1.StorageClass]
-	queue   *controlplane.WorkQueue[api.Key] // claims; volumes have no namespace
+	queue   *controlplane.WorkQueue[api.Key] // keys of claims and volumes; a volume's key has no namespace
 	events  *controlplane.Recorder
 }
 
@@ -75,7 +76,7 @@ func (c *volumeController) run() {
 	}, c.claims, c.volumes, c.classes)
 }
 
-// volumeChanged queues a volume, and the claims that it might be for.
+// volumeChanged queues a volume and the claims that it might be bound to.
 func (c *volumeController) volumeChanged(v *corev1.PersistentVolume) {
 	c.queue.Add(api.KeyOf(v))
 	if ref := v.Spec.ClaimRef; ref != nil {
@@ -89,7 +90,8 @@ func (c *volumeController) volumeChanged(v *corev1.PersistentVolume) {
 	}
 }
 
-// syncVolume brings a volume's phase up to date; one whose claim is gone is released, or deleted if that is its policy.
+// syncVolume updates a volume's phase. If its claim is gone, the volume is released, and deleted if its reclaim policy
+// says so.
 func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 	v, ok := c.volumes.Named("", name)
 	if !ok {
@@ -104,7 +106,7 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 		case claim.Spec.VolumeName == v.Name:
 			phase = corev1.VolumeBound
 		default:
-			return nil // it is being bound
+			return nil // binding is still in progress
 		}
 	}
 	if v.Status.Phase != phase {
@@ -126,7 +128,7 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 	return nil
 }
 
-// syncClaim finds a volume for a claim, or has one made.
+// syncClaim binds a claim to a matching volume, provisioning one if necessary.
 func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	claim, ok := c.claims.Get(key)
 	if !ok || claim.DeletionTimestamp != nil {
@@ -146,7 +148,7 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	if v != nil && (!waits || v.Spec.ClaimRef != nil) {
 		return c.bind(p, claim, v)
 	}
-	if !api.HasClass(claim) && c.release.Minor >= 26 { // RetroactiveDefaultStorageClass is on since then
+	if !api.HasClass(claim) && c.release.Minor >= 26 { // RetroactiveDefaultStorageClass is on by default since v1.26
 		if name := c.defaultClass(); name != "" {
 			copied := claim.DeepCopy()
 			copied.Spec.StorageClassName = &name
@@ -179,7 +181,7 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	return nil
 }
 
-// syncNamingClaim binds a claim to the volume that it names, or says why that is not possible.
+// syncPreboundClaim binds a claim to the volume named in its spec, or records an Event that explains why it cannot.
 func (c *volumeController) syncNamingClaim(p *sim.Proc, claim *corev1.PersistentVolumeClaim) error {
 	v, exists := c.volumes.Named("", claim.Spec.VolumeName)
 	if !exists {
@@ -200,7 +202,7 @@ func (c *volumeController) syncNamingClaim(p *sim.Proc, claim *corev1.Persistent
 	return nil
 }
 
-// volumeMismatch says why a volume does not satisfy a claim, "" if it does (checkVolumeSatisfyClaim).
+// volumeMismatch returns why v does not satisfy claim, or "" if it does (checkVolumeSatisfyClaim).
 func volumeMismatch(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVolume) string {
 	block := func(mode *corev1.PersistentVolumeMode) bool {
 		return mode != nil && *mode == corev1.PersistentVolumeBlock
@@ -221,7 +223,7 @@ func volumeMismatch(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVol
 	return ""
 }
 
-// syncBoundClaim sees that a claim which was bound still has its volume.
+// syncBoundClaim verifies that a bound claim still has its volume, and marks it Lost otherwise.
 func (c *volumeController) syncBoundClaim(p *sim.Proc, claim *corev1.PersistentVolumeClaim) error {
 	if claim.Spec.VolumeName == "" {
 		return c.lost(p, claim, "ClaimLost",
@@ -238,7 +240,7 @@ func (c *volumeController) syncBoundClaim(p *sim.Proc, claim *corev1.PersistentV
 	return c.bind(p, claim, v)
 }
 
-// defaultClass returns the name of the newest StorageClass that is marked as default, "" if there is none.
+// defaultClass returns the name of the newest StorageClass that is marked as default, or "" if there is none.
 func (c *volumeController) defaultClass() string {
 	var newest *storagev1.StorageClass
 	for i := range c.classes.Len() {
@@ -263,7 +265,7 @@ func (c *volumeController) classOf(claim *corev1.PersistentVolumeClaim) *storage
 	return class
 }
 
-// provision makes a volume for a claim, as the provisioner of its class would.
+// provision creates a volume for a claim on behalf of its StorageClass's provisioner.
 func (c *volumeController) provision(p *sim.Proc, claim *corev1.PersistentVolumeClaim,
 	class *storagev1.StorageClass) (*corev1.PersistentVolume, error) {
 	name := "pvc-" + string(claim.UID)
@@ -287,7 +289,7 @@ func (c *volumeController) provision(p *sim.Proc, claim *corev1.PersistentVolume
 	return made, err
 }
 
-// bind writes a volume and a claim that belong together into each other, as far as that is not done.
+// bind makes a volume and a claim refer to each other and marks the claim Bound, skipping steps that are already done.
 func (c *volumeController) bind(p *sim.Proc, claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVolume) error {
 	var err error
 	if ref := v.Spec.ClaimRef; ref == nil || ref.UID == types.UID("") {
@@ -318,7 +320,7 @@ func (c *volumeController) bind(p *sim.Proc, claim *corev1.PersistentVolumeClaim
 	return err
 }
 
-// lost marks a claim whose data is gone, and tells why.
+// markLost sets a claim's phase to Lost and records a warning Event.
 func (c *volumeController) lost(p *sim.Proc, claim *corev1.PersistentVolumeClaim, reason, message string) error {
 	if claim.Status.Phase == corev1.ClaimLost {
 		return nil

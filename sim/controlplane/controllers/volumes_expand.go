@@ -9,8 +9,8 @@ import (
 )
 
 // Models the expansion of volumes (pkg/controller/volume/expand, v1.36, and the resizer of a CSI driver): when a bound
-// claim asks for more, a volume of a driver grows at once. Other volumes, such as hostPath, wait for ever. Leaves out:
-// the kubelet's part, which grows the file system, and the conditions of the claim meanwhile.
+// claim requests more storage, a CSI volume grows instantly. Other volumes, such as hostPath, are never expanded.
+// Leaves out: the kubelet's file system resize, and the claim's conditions during the resize.
 
 func newVolumeExpander(m *manager) controller {
 	c, events := newSimple(m, "persistentvolume-expander"), m.recorder("volume_expand")

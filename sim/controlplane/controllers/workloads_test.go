@@ -32,8 +32,8 @@ func (b *bench) addNodes(n int) []string {
 	return all
 }
 
-// A replacement is made when the pod on the dead node gets its deletionTimestamp, not when the node dies; the old
-// object stays Terminating.
+// A pod on a dead node is replaced when it gets its deletionTimestamp, not when the node dies. The old pod stays
+// Terminating.
 func TestReplicaSetReplacesAPodWhenItIsMarkedForDeletion(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
 	nodes := b.addNodes(4)
@@ -62,7 +62,8 @@ func TestReplicaSetReplacesAPodWhenItIsMarkedForDeletion(t *testing.T) {
 	assert.NotNil(t, b.pod(name).DeletionTimestamp, "nobody but its kubelet can end it")
 }
 
-// Victims, in this order: unassigned, Pending, not ready, cheap, crowded, young, restarted, new.
+// Pods are deleted in this order: unscheduled, Pending, not ready, lower deletion cost, on a crowded node, recently
+// ready, restarted, newer.
 func TestVictimOrder(t *testing.T) {
 	now := sim.New(1).Wall(sim.Time(1000 * time.Second))
 	pod := func(name, node string, phase corev1.PodPhase, readyFor time.Duration) *corev1.Pod {
@@ -89,7 +90,7 @@ func TestVictimOrder(t *testing.T) {
 	slices.SortStableFunc(pods, order.compare)
 	assert.Equal(t, "unassigned pending not-ready cheap crowded young restarted old", podNames(pods))
 
-	// Ages in the same power of two are the same age: the UID decides.
+	// Ages within the same power of two count as equal, and the UID breaks the tie.
 	a, c := pod("a", "n2", corev1.PodRunning, 300*time.Second), pod("c", "n2", corev1.PodRunning, 400*time.Second)
 	a.UID, c.UID = "2", "1"
 	assert.Positive(t, order.compare(a, c))
@@ -124,7 +125,8 @@ func (b *bench) change(d *appsv1.Deployment, edit func(*appsv1.Deployment)) {
 	b.server.Put(d)
 }
 
-// With 4 replicas, 25 % and 25 %: at most 5 pods, at least 3 available, all through the rollout.
+// With 4 replicas and a maxSurge and maxUnavailable of 25%, there are at most 5 pods and at least 3 available ones
+// throughout the rollout.
 func TestRollingUpdateKeepsWithinSurgeAndUnavailability(t *testing.T) {
 	b := newBench(t, 2, "v1.36")
 	nodes := b.addNodes(4)
@@ -160,7 +162,7 @@ func TestRollingUpdateKeepsWithinSurgeAndUnavailability(t *testing.T) {
 	assert.Regexp(t, `^Scaled up replica set web-\w+ from 0 to 4$`, first.Message)
 }
 
-// Going back to an older template takes the old ReplicaSet again, under a new revision.
+// Rolling back to an older template reuses the old ReplicaSet with a new revision number.
 func TestRollbackReusesTheOldReplicaSet(t *testing.T) {
 	b := newBench(t, 3, "v1.36")
 	nodes := b.addNodes(3)
@@ -176,7 +178,7 @@ func TestRollbackReusesTheOldReplicaSet(t *testing.T) {
 	assert.Equal(t, "3", b.deployment("web").Annotations[revisionAnnotation])
 }
 
-// Recreate waits for the last old pod, and so for ever for one that is stuck on a dead node.
+// Recreate waits until the last old pod is gone, so a pod stuck on a dead node blocks it indefinitely.
 func TestRecreateWaitsForAPodOnADeadNode(t *testing.T) {
 	b := newBench(t, 4, "v1.36")
 	nodes := b.addNodes(2)
@@ -212,7 +214,8 @@ func TestDeploymentArithmetic(t *testing.T) {
 	}
 }
 
-// Scaled in the middle of a rollout, all ReplicaSets grow alike; what rounding leaves goes to the largest.
+// If a Deployment is scaled during a rollout, its ReplicaSets grow proportionally, and the rounding remainder goes to
+// the largest.
 func TestProportionalScaling(t *testing.T) {
 	replicas := int32(20)
 	r := &rollout{d: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &replicas,
@@ -236,8 +239,8 @@ func (b *bench) addDaemonSet() {
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})
 }
 
-// Recorded (01): the DaemonSet's DESIRED drops by one when the node gets its NoSchedule taint; its pod is never
-// evicted.
+// From recording 01: the DaemonSet's DESIRED count drops by one when the node gets its NoSchedule taint, and its pod is
+// never evicted.
 func TestDaemonSetPodStaysOnADeadNode(t *testing.T) {
 	b := newBench(t, 9, "v1.36")
 	b.addNodes(4)
@@ -261,7 +264,7 @@ func TestDaemonSetPodStaysOnADeadNode(t *testing.T) {
 	assert.EqualValues(t, 4, status().DesiredNumberScheduled)
 }
 
-// The identity of a StatefulSet's pod is taken as long as its object exists: no replacement while it is stuck.
+// A StatefulSet pod's identity is in use as long as the object exists, so a pod stuck Terminating is not replaced.
 func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
 	b := newBench(t, 10, "v1.36")
 	nodes := b.addNodes(4)
@@ -276,7 +279,7 @@ func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
 	at := b.pod("db-1").Spec.NodeName
 	uid := b.pod("db-1").UID
 	b.crash(at)
-	b.at(90 * time.Second) // it tolerates nothing: it is deleted with the taint
+	b.at(90 * time.Second) // the pod has no tolerations, so it is deleted as soon as the node is tainted
 	require.NotNil(t, b.pod("db-1").DeletionTimestamp)
 	b.at(5 * time.Minute)
 	assert.Equal(t, uid, b.pod("db-1").UID)
@@ -288,7 +291,7 @@ func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
 	assert.Equal(t, "Create Pod db-1 in StatefulSet db successful", created[len(created)-1].Message)
 }
 
-// Budgets count what is Ready; slices show what serves. A lost node costs both at once.
+// When a node is lost, its pods stop counting as healthy in the PDB and as ready in the EndpointSlice at the same time.
 func TestLostNodeEmptiesSlicesAndBudget(t *testing.T) {
 	b := newBench(t, 11, "v1.36")
 	nodes := b.addNodes(4)
@@ -387,7 +390,7 @@ func TestJobEndsAtItsDeadline(t *testing.T) {
 	assert.Equal(t, "DeadlineExceeded", jobCondition(&status, batchv1.JobFailed).Reason)
 }
 
-// A namespace goes when all in it has gone.
+// A namespace is finalized only after all its contents have been deleted.
 func TestNamespaceIsEmptiedBeforeItGoes(t *testing.T) {
 	b := newBench(t, 13, "v1.36")
 	nodes := b.addNodes(2)
@@ -402,7 +405,7 @@ func TestNamespaceIsEmptiedBeforeItGoes(t *testing.T) {
 	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
 	ns.DeletionTimestamp, ns.Status.Phase = &now, corev1.NamespaceTerminating
 	b.server.Put(ns)
-	b.server.Fail = func(r *api.Request) error { // the API server's admission
+	b.server.Fail = func(r *api.Request) error { // emulate admission, which rejects creations in a terminating namespace
 		if r.Verb != api.Create || r.Resource == api.Events {
 			return nil
 		}
@@ -418,7 +421,7 @@ func TestNamespaceIsEmptiedBeforeItGoes(t *testing.T) {
 }
 
 func TestRemovedFlagsAreRefused(t *testing.T) {
-	for version, want := range map[string]string{ // any order: independent runs
+	for version, want := range map[string]string{ // any order: the runs are independent
 		"v1.36": "Error: unknown flag: --pod-eviction-timeout", "v1.20": ""} {
 		b := newBench(t, 14, version)
 		why := "still running"
@@ -438,7 +441,7 @@ func TestRemovedFlagsAreRefused(t *testing.T) {
 	assert.Contains(t, accepted, "cluster-cidr")
 }
 
-// The labels of the pod before do not decide about the next.
+// The tally must not reuse the previous pod's match result for a pod with different labels.
 func TestTallyLooksAtEachPodsLabels(t *testing.T) {
 	own, more := map[string]string{"app": "web"}, map[string]string{"app": "web", "hash": "a"}
 	rs := &appsv1.ReplicaSet{Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: own},

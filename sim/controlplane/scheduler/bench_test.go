@@ -16,7 +16,8 @@ import (
 	"ksim/sim/controlplane/scheduler/queue"
 )
 
-// BenchmarkSchedule times decisions alone, with the pods counted as assumed: 10,000 pods of 50 workloads.
+// BenchmarkSchedule measures only the scheduling decisions, for 10,000 pods of 50 workloads. Pods are assumed but not
+// bound.
 func BenchmarkSchedule(b *testing.B) {
 	for _, nodes := range []int{100, 1000, 5000} {
 		b.Run(fmt.Sprintf("%d-nodes", nodes), func(b *testing.B) {
@@ -57,11 +58,11 @@ func BenchmarkSchedule(b *testing.B) {
 	}
 }
 
-// BenchmarkCluster runs 10,000 pods through queue, cycle, binding and informer on 1000 nodes.
+// BenchmarkCluster runs 10,000 pods through the queue, scheduling cycle, binding and informer on 1000 nodes.
 func BenchmarkCluster(b *testing.B) {
 	for range b.N {
 		options := newFlags(api.ReleaseOf(36)).Options
-		options.RateLimit.QPS = -1 // no limit
+		options.RateLimit.QPS = -1 // disable the rate limit
 		w := newWorldWith(b, 1, options, 36)
 		for i := range 1000 {
 			w.put(node(fmt.Sprintf("worker-%d", i), string(rune('a'+i%3))))

@@ -14,7 +14,7 @@ import (
 	"ksim/sim/controlplane/scheduler/queue"
 )
 
-// bind sends the pod's binding. Models the binding cycle with the DefaultBinder plugin
+// bind asynchronously binds the pod to node. It corresponds to the binding cycle with the DefaultBinder plugin
 // (pkg/scheduler/framework/plugins/defaultbinder, v1.36).
 func (s *Scheduler) bind(info *queue.QueuedPodInfo, node string) {
 	pod := info.Pod
@@ -38,13 +38,13 @@ func (s *Scheduler) bind(info *queue.QueuedPodInfo, node string) {
 	})
 }
 
-// binding is a request to bind a pod in one piece of memory, which serves again once it is answered.
+// bindRequest holds a Binding and its request in a single allocation, which is reused after a successful response.
 type binding struct {
 	object  corev1.Binding
 	request api.Request
 }
 
-// handleBindingCycleError gives the pod's place free again and tries the pod later.
+// handleBindingCycleError releases the pod's assumed place on node and requeues the pod.
 func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node string, err error) {
 	freed := info.Pod.DeepCopy()
 	freed.Spec.NodeName = node
@@ -52,7 +52,7 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 	s.move(assignedPodDelete(freed))
 	f := failure{reason: corev1.PodReasonSchedulerError, nominate: new(string),
 		message: fmt.Sprintf("running Bind plugin %q: %s", "DefaultBinder", err)}
-	switch { // the texts of 1.13.0, 1.19.0 and 1.25.0
+	switch { // messages as of v1.13.0, v1.19.0 and v1.25.0
 	case s.features.Minor < 14:
 		f.reason, f.message = "BindingRejected", "Binding rejected: "+err.Error()
 	case s.features.Minor < 20:
@@ -63,26 +63,26 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 	s.scope.Go("binding failure", func(p *sim.Proc) { s.handleSchedulingFailure(p, info, f) })
 }
 
-// failure is why a pod has no node, and what to do about it.
+// schedulingFailure describes why a pod could not be scheduled and how to update its status.
 type failure struct {
-	reason   string   // of the pod's condition
-	message  string   // of the condition and the event
-	unfit    string   // why no node fits: its part without what preemption says
-	plugins  []string // that refused it; none after an error
-	nominate *string  // the node that it is to wait for, "" none; nil: as before
+	reason   string   // reason of the PodScheduled condition
+	message  string   // message of the condition and the Event
+	unfit    string   // the message without the preemption part
+	plugins  []string // plugins that rejected the pod; empty after an error
+	nominate *string  // new nominated node; "" clears the nomination and nil leaves it unchanged
 }
 
-// noteLengthLimit is how long the message of an event may be (pkg/apis/core/validation NoteLengthLimit).
+// noteLengthLimit is the maximum length of an Event's message (pkg/apis/core/validation NoteLengthLimit).
 const noteLengthLimit = 1024
 
-// handleSchedulingFailure puts the pod back, tells of the failure, and waits until the pod's status says so, also when
-// somebody else has bound it meanwhile.
+// handleSchedulingFailure requeues the pod, records a FailedScheduling Event and waits for the pod's status update. The
+// failure is reported even if the pod has been bound in the meantime.
 func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodInfo, f failure) {
 	pod, known := s.lookup(info.Pod)
 	switch {
 	case known && pod.UID != info.Pod.UID:
 		s.queue.Done(info.Pod.UID)
-		if !known || pod.UID == info.Pod.UID { // deleted, or bound by somebody else: told all the same
+		if !known || pod.UID == info.Pod.UID { // report the failure even if the pod was deleted or bound elsewhere
 			s.kernel.Because(s.tellFailure(info.Pod, info, &f))
 			s.updatePodStatus(p, info.Pod, f)
 			delete(s.told, info.Pod.UID)
@@ -112,12 +112,12 @@ func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodIn
 }
 
 const (
-	getBackoffInitial = 100 * time.Millisecond // pkg/scheduler/factory.go initialGetBackoff, v1.18
-	getBackoffMax     = time.Minute            // maximalGetBackoff
+	getBackoffInitial = 100 * time.Millisecond // initialGetBackoff in pkg/scheduler/factory.go, v1.18
+	getBackoffMax     = time.Minute            // maximalGetBackoff in the same file
 )
 
-// requeueFromServer puts the pod back once the API server has said that it is still there and has no node
-// (pkg/scheduler/factory.go MakeDefaultErrorFunc, v1.18). It asks for ever.
+// requeueFromServer requeues the pod once the API server confirms that it still exists and is unscheduled
+// (pkg/scheduler/factory.go MakeDefaultErrorFunc, v1.18). It retries indefinitely.
 func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
 	for wait := getBackoffInitial; ; {
 		answer, err := s.client.Do(p, &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: info.Pod.Namespace,
@@ -140,7 +140,8 @@ func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
 	}
 }
 
-// tellFailure records FailedScheduling; the story tells it once for each message of a pod.
+// recordFailure records a FailedScheduling Event. Its trace event has Story level only if the pod's message has
+// changed.
 func (s *Scheduler) tellFailure(pod *corev1.Pod, info *queue.QueuedPodInfo, f *failure) sim.EventID {
 	level, message := sim.Detail, f.message
 	if s.told[pod.UID] != message && !says(pod, message) {
@@ -157,7 +158,8 @@ func (s *Scheduler) tellFailure(pod *corev1.Pod, info *queue.QueuedPodInfo, f *f
 			Details: sim.Details{Name: f.unfit}}})
 }
 
-// says reports whether the pod's status has that message already, from this scheduler or one before it.
+// hasScheduledMessage reports whether the pod's PodScheduled condition already has message, set by this scheduler or a
+// previous one.
 func says(pod *corev1.Pod, message string) bool {
 	for i := range pod.Status.Conditions {
 		if c := &pod.Status.Conditions[i]; c.Type == corev1.PodScheduled {
@@ -185,7 +187,7 @@ type podConditionPatch struct {
 	ObservedGeneration int64                   `json:"observedGeneration,omitempty"`
 }
 
-// updatePodStatus writes the PodScheduled condition and the nomination, if either is new.
+// updatePodStatus patches the PodScheduled condition and the nominated node if either has changed.
 func (s *Scheduler) updatePodStatus(p *sim.Proc, pod *corev1.Pod, f failure) {
 	var patch podStatusPatch
 	c := podConditionPatch{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: f.reason, Message: f.message}
@@ -196,14 +198,15 @@ func (s *Scheduler) updatePodStatus(p *sim.Proc, pod *corev1.Pod, f failure) {
 		patch.Status.NominatedNodeName = f.nominate
 	}
 	if patch.Status.Conditions != nil || patch.Status.NominatedNodeName != nil {
-		_ = s.patchStatus(p, pod, &patch) // upstream logs it; the next attempt writes it again
+		_ = s.patchStatus(p, pod, &patch) // upstream only logs this error; the next attempt patches the status again
 	}
 }
 
-// setCondition fills in a condition's times as podutil.UpdatePodCondition does; false when the pod has it already.
+// setCondition fills in the times of c as podutil.UpdatePodCondition does. It returns false if the pod already has the
+// condition.
 func (s *Scheduler) setCondition(pod *corev1.Pod, c *podConditionPatch) bool {
 	c.LastTransitionTime = metav1.NewTime(s.now().Truncate(time.Second))
-	if s.features.Minor >= 34 { // PodObservedGenerationTracking, beta on 1.34
+	if s.features.Minor >= 34 { // PodObservedGenerationTracking is beta and on by default since v1.34
 		c.ObservedGeneration = pod.Generation
 	}
 	for i := range pod.Status.Conditions {

@@ -1,15 +1,15 @@
-// Package scheduler models kube-scheduler: the program with its flags and leader election, the handlers that feed the
-// queue and the cache, and the cycle that gives one pod after another a node. Its parts have packages of their own:
-// framework, plugins, cache, queue.
+// Package scheduler models kube-scheduler: the program with its flags and leader election, the event handlers that feed
+// the queue and the cache, and the scheduling cycle that assigns pods to nodes one at a time. The framework, plugins,
+// cache and queue are in subpackages.
 //
-// It leaves out extenders, profiles besides default-scheduler, pod groups, volumes beyond unbound claims, devices, and
-// configuration files beyond a few fields.
+// It leaves out extenders, profiles other than default-scheduler, pod groups, devices, most volume constraints and most
+// fields of the configuration file.
 //
-// What always holds: only the holder of the lease schedules; a pod is bound only to a node that all filters accept at
-// that instant; a pod that is bound or being bound counts on its node; nothing that happens while a pod is tried is
-// lost for it.
+// Invariants: only the Lease holder schedules; a pod is bound only to a node that passes all filters at that instant; a
+// pod that is bound or being bound counts against its node; a pod does not miss cluster events that occur while it is
+// being scheduled.
 //
-// It is driven by informers' callbacks; the loop, leader election and preemption are processes.
+// It is driven by informer callbacks. The scheduling loop, leader election and preemption run as simulated processes.
 //
 // Start reading at Main, then Scheduler.scheduleOne, then Scheduler.schedulePod.
 package scheduler

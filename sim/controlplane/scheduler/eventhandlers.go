@@ -11,8 +11,8 @@ import (
 	"ksim/sim/controlplane/scheduler/queue"
 )
 
-// Models kube-scheduler's event handlers (pkg/scheduler/eventhandlers.go, v1.36). Leaves out: volumes, CSI drivers,
-// devices, pod groups.
+// Models kube-scheduler's event handlers (pkg/scheduler/eventhandlers.go, v1.36). Leaves out: CSI drivers, devices, pod
+// groups.
 
 func (s *Scheduler) addEventHandlers() {
 	inf := &s.informers
@@ -36,7 +36,7 @@ func (s *Scheduler) addEventHandlers() {
 		OnUpdate: func(_, _ *corev1.PersistentVolume) {
 			s.move(fwk.Change{Event: event(fwk.PersistentVolume, fwk.Update)})
 		}})
-	if !s.features.EventsPerPlugin { // Services mattered to ServiceAffinity
+	if !s.features.EventsPerPlugin { // Service changes mattered to the ServiceAffinity predicate
 		changed := func() { s.move(fwk.Change{Event: event(fwk.Service, fwk.Update)}) }
 		inf.services.Handle(controlplane.Handler[*corev1.Service]{OnAdd: func(*corev1.Service) { changed() },
 			OnUpdate: func(_, _ *corev1.Service) { changed() }, OnDelete: func(*corev1.Service, bool) { changed() }})
@@ -66,7 +66,7 @@ func (s *Scheduler) updateNodeInCache(old, node *corev1.Node) {
 	if s.queue.Idle() {
 		return
 	}
-	if !s.features.Backoff { // K@1.13: whatever has changed, also the time of a heartbeat
+	if !s.features.Backoff { // up to K@1.13, any node update requeues pods, even a heartbeat
 		s.move(fwk.Change{Event: event(fwk.Node, fwk.Update), OldNode: old, NewNode: node})
 		return
 	}
@@ -83,7 +83,8 @@ func (s *Scheduler) deleteNodeFromCache(node *corev1.Node) {
 	s.cache.RemoveNode(node)
 }
 
-// preCheckForNode tells only those pods of a node that could run on it; queueing hints have taken its place.
+// preCheckForNode returns a check that limits a node event to the pods that could run on the node. It returns nil in
+// releases that use queueing hints instead.
 func (s *Scheduler) preCheckForNode(name string) queue.PreEnqueueCheck {
 	if s.features.QueueingHints || !s.features.EventsPerPlugin {
 		return nil
@@ -100,7 +101,7 @@ func (s *Scheduler) preCheckForNode(name string) queue.PreEnqueueCheck {
 
 func assigned(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" }
 
-// responsible reports whether a pod is for this scheduler.
+// isResponsibleFor reports whether pod is meant for this scheduler.
 func responsible(pod *corev1.Pod) bool {
 	return pod.Spec.SchedulerName == defaultSchedulerName || pod.Spec.SchedulerName == ""
 }
@@ -120,7 +121,7 @@ func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 		s.replacePod(old, pod)
 	case assigned(old):
 		s.updateAssignedPodInCache(old, pod)
-	case assigned(pod): // bound: to the cache this is a new pod
+	case assigned(pod): // the pod was just bound, so it is new to the cache
 		s.addAssignedPodToCache(pod)
 		s.queue.Delete(pod.UID)
 	case responsible(old):
@@ -128,15 +129,15 @@ func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 	}
 }
 
-// replacePod handles a pod that was deleted and made again under its name while the scheduler had no watch, which the
-// informer tells as an update. From v1.35 on the scheduler takes that for a pod that has moved, and ends; before, it
-// does so only when both pods have a node, and v1.19 to v1.23 compare the UIDs.
+// replacePod handles a pod that was recreated with the same name while the watch was down, which the informer reports
+// as an update. Since v1.35, the scheduler mistakes this for a pod that changed nodes, and exits. Earlier releases exit
+// only if both pods have a node, except for v1.19 to v1.23, which compare UIDs.
 func (s *Scheduler) replacePod(old, pod *corev1.Pod) {
 	minor := s.features.Minor
 	if assigned(old) && old.Spec.NodeName != pod.Spec.NodeName &&
 		(minor >= 35 || assigned(pod) && (minor < 19 || minor > 23)) {
 		status := 1
-		if minor < 19 { // klog.Fatalf
+		if minor < 19 { // the exit status of klog.Fatalf
 			status = 255
 		}
 		s.options.Exit(status, "Pod updated on a different node than previously added to. Scheduler cache is corrupted and "+
@@ -157,7 +158,7 @@ func (s *Scheduler) deletePod(pod *corev1.Pod) {
 		s.queue.Delete(pod.UID)
 		if s.cache.IsAssumed(pod.UID) {
 			s.forgetDeletedPod(pod)
-		} else if pod.Status.NominatedNodeName != "" && s.features.NominationsWake { // others have kept its place free
+		} else if pod.Status.NominatedNodeName != "" && s.features.NominationsWake { // the space reserved by the nomination is free for other pods again
 			s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDelete(pod), lowerOrEqualPriority(pod))
 		}
 	}
@@ -171,8 +172,8 @@ func lowerOrEqualPriority(than *corev1.Pod) queue.PreEnqueueCheck {
 	return func(pod *fwk.PodInfo) bool { return fwk.Priority(pod.Pod) <= fwk.Priority(than) }
 }
 
-// forgetDeletedPod frees the room of a pod that is deleted while its binding is under way; up to v1.34 the failure of
-// the binding does.
+// forgetDeletedPod releases the assumed place of a pod that is deleted while its binding is in flight. Up to v1.34, the
+// place is released only when the binding fails.
 func (s *Scheduler) forgetDeletedPod(pod *corev1.Pod) {
 	if !s.features.AssumedDeletionFrees {
 		return
@@ -231,7 +232,7 @@ func (s *Scheduler) updatePodInSchedulingQueue(old, pod *corev1.Pod) {
 	}
 }
 
-// lookup returns the pod as the informer has it now.
+// lookup returns the current version of pod from the informer's cache.
 func (s *Scheduler) lookup(pod *corev1.Pod) (*corev1.Pod, bool) {
 	return s.informers.pods.Get(api.KeyOf(pod))
 }

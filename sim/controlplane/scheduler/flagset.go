@@ -5,5 +5,5 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// FlagSet returns the flags of kube-scheduler in a release, for whoever checks values before a run.
+// FlagSet returns the kube-scheduler flags of a release, for validating flag values before a run.
 func FlagSet(release *api.Release) *controlplane.Flags { return newFlags(release).set(release) }

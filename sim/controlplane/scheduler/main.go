@@ -16,36 +16,38 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models kube-scheduler's main (cmd/kube-scheduler/app/server.go, options, v1.36): flags, health port, caches before
-// leader election, exits. Leaves out: --config beyond the fields of configuration, --write-config-to, metrics.
+// Models kube-scheduler's main (cmd/kube-scheduler/app/server.go, options, v1.36): flags, the health port, syncing
+// caches before leader election, and exit behavior. Leaves out: most fields of --config, --write-config-to, metrics.
 
-// securePort is where health is served (pkg/scheduler/apis/config DefaultKubeSchedulerPort).
+// securePort is the default port of the health endpoints (pkg/scheduler/apis/config DefaultKubeSchedulerPort).
 const securePort = 10259
 
-// insecurePort is where older releases serve it too, by default (K@1.16:pkg/master/ports InsecureSchedulerPort).
+// insecurePort is the additional default health port of older releases (K@1.16:pkg/master/ports InsecureSchedulerPort).
 const insecurePort = 10251
 
 type flags struct {
 	Options
 	kubeconfig, master, authentication, config string
 	port                                       int
-	insecurePort                               int // of releases that have it; 0: none
+	insecurePort                               int // --port in releases that have it; 0 disables it
 	leaderElection                             controlplane.LeaderElectionConfig
 }
 
-// View is what a kube-scheduler shows to observers (hardware.Process.View).
+// View is the state that a kube-scheduler exposes to observers (hardware.Process.View).
 type View struct {
 	Elector   *controlplane.LeaderElector
 	Scheduler *Scheduler
 }
 
-// IsLeader reports whether the process schedules: it believes that it leads, or does not care.
+// IsLeader reports whether the process is scheduling pods, either because it believes it is the leader or because
+// leader election is disabled.
 func (v *View) IsLeader() bool { return v.Elector == nil || v.Elector.Leading() }
 
-// Pending returns how many pods wait: to be tried, for a back-off to end, for something to change.
+// Pending returns the number of pods in the active, backoff and unschedulable queues.
 func (v *View) Pending() (active, backoff, unschedulable int) { return v.Scheduler.queue.Len() }
 
-// Flags returns the flags of kube-scheduler in a release: those that are modelled and those that are only accepted.
+// Flags returns the names of a release's kube-scheduler flags: those that are modeled, and those that are accepted but
+// ignored.
 func Flags(release *api.Release) (modelled, accepted []string) {
 	return newFlags(release).set(release).Names()
 }
@@ -58,7 +60,7 @@ func newFlags(release *api.Release) *flags {
 	return f
 }
 
-// set binds the flags of a release (cmd/kube-scheduler/app/options, v1.36).
+// flagSet returns the release's flag set, bound to f (cmd/kube-scheduler/app/options, v1.36).
 func (f *flags) set(release *api.Release) *controlplane.Flags {
 	set := controlplane.NewFlags("kube-scheduler")
 	set.StringVar(&f.kubeconfig, "kubeconfig", "", "")
@@ -95,7 +97,7 @@ func (f *flags) set(release *api.Release) *controlplane.Flags {
 	if release.HasFlag("kube-scheduler", "address") {
 		set.Accept("address")
 	}
-	if release.Minor < 26 { // klog's own, and those of the insecure port and of policies
+	if release.Minor < 26 { // klog flags, and flags for the insecure port and scheduling policies
 		set.AcceptSwitches("logtostderr", "alsologtostderr", "add-dir-header", "skip-headers", "skip-log-headers",
 			"one-output", "use-legacy-policy-config")
 		set.Accept("algorithm-provider", "policy-config-file", "policy-configmap",
@@ -105,7 +107,7 @@ func (f *flags) set(release *api.Release) *controlplane.Flags {
 	return set
 }
 
-// Main is the program kube-scheduler of a release (v1.36); argv has no program name.
+// Main runs kube-scheduler in process p. version selects the release, e.g. "v1.36", and argv excludes the program name.
 func Main(p *hardware.Process, argv []string, version string) {
 	release, err := api.ParseRelease(version)
 	if err != nil {
@@ -146,16 +148,16 @@ func Main(p *hardware.Process, argv []string, version string) {
 	run := p.Scope().Child("run")
 	if release.SchedulerTermExits {
 		p.OnTerm(func() {
-			p.OnTerm(func() { p.Exit(1, "second signal") }) // apiserver pkg/server/signal.go
+			p.OnTerm(func() { p.Exit(1, "second signal") }) // a second signal exits immediately (apiserver pkg/server/signal.go)
 			terminate(p, run, view)
 		})
 	}
 	run.Go("kube-scheduler", func(proc *sim.Proc) {
 		if f.authentication != "" {
-			_ = controlplane.LookUpAuthentication(proc, client) // tolerated: callers are anonymous then
+			_ = controlplane.LookUpAuthentication(proc, client) // a failed lookup is tolerated; callers are then treated as anonymous
 		}
 		health.Serve()
-		view.Scheduler.Start(proc) // caches are filled before the lock is competed for
+		view.Scheduler.Start(proc) // sync the caches before leader election starts
 		if view.Elector == nil {
 			p.Changed()
 			view.Scheduler.Run(proc)
@@ -165,12 +167,12 @@ func Main(p *hardware.Process, argv []string, version string) {
 	})
 }
 
-// checkElection looks at what leader election needs before anything is started.
+// checkElection validates the leader election settings before startup.
 func (f *flags) checkElection() error {
 	c := &f.leaderElection
 	path := field.NewPath("leaderElection")
 	var all field.ErrorList
-	if c.Enabled && c.LeaseDuration <= c.RenewDeadline { // component-base/config/validation
+	if c.Enabled && c.LeaseDuration <= c.RenewDeadline { // as in component-base/config/validation
 		all = append(all, field.Invalid(path.Child("leaseDuration"), metav1.Duration{Duration: c.RenewDeadline},
 			"must be greater than `RenewDeadline`"))
 	}
@@ -187,8 +189,8 @@ func (f *flags) checkElection() error {
 	return nil
 }
 
-// terminate ends the program on SIGTERM. A leader stops scheduling and gives its lock back first, so that nobody has to
-// wait for it.
+// terminate handles SIGTERM. A leader stops scheduling and releases its lock before it exits, so that a standby need
+// not wait for the Lease to expire.
 func terminate(p *hardware.Process, run *sim.Scope, view *View) {
 	run.Kill("SIGTERM")
 	if view.Elector == nil {
@@ -198,7 +200,8 @@ func terminate(p *hardware.Process, run *sim.Scope, view *View) {
 	view.Elector.Stop(func() { p.Exit(0, "Requested to terminate, exiting") })
 }
 
-// configuration is what ksim reads of a KubeSchedulerConfiguration file (kubescheduler.config.k8s.io/v1).
+// configuration holds the fields of a KubeSchedulerConfiguration file that ksim supports
+// (kubescheduler.config.k8s.io/v1).
 type configuration struct {
 	Kind             string `json:"kind"`
 	APIVersion       string `json:"apiVersion"`
@@ -216,7 +219,7 @@ type configuration struct {
 	PodMaxBackoffSeconds     *int64 `json:"podMaxBackoffSeconds"`
 }
 
-// complete reads the files that the flags name and returns which server to talk to, and as whom.
+// complete reads the configuration and kubeconfig files named by the flags and returns the client configuration.
 func (f *flags) complete(p *hardware.Process) (controlplane.ClientConfig, error) {
 	config := controlplane.ClientConfig{User: "system:kube-scheduler"}
 	if f.config != "" {
@@ -245,7 +248,7 @@ func (f *flags) readConfiguration(p *hardware.Process) error {
 		return err
 	}
 	var c configuration
-	// Unknown fields are an error in the real program; here, also those that it knows and ksim does not.
+	// The real program rejects unknown fields. ksim also rejects real fields that it does not model.
 	if err := yaml.UnmarshalStrict(text, &c); err != nil {
 		return fmt.Errorf("%s: %w", f.config, err)
 	}

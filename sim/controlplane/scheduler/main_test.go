@@ -16,7 +16,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// control is a data centre with one API server and machines that run kube-scheduler.
+// processFixture is a test datacenter with one API server and machines that run kube-scheduler as a process.
 type control struct {
 	*world
 	dc  *hardware.Datacenter
@@ -41,7 +41,7 @@ func newControl(t *testing.T, seed uint64, schedulers ...string) *control {
 	return c
 }
 
-// serve answers HTTP-like calls from the fake API server.
+// serve serves the fake API server over the simulated network.
 func (c *control) serve(p *hardware.Process) {
 	client := &binder{c.server.Client(p.Scope()), c.world}
 	_, err := p.Serve(6443, func(call *hardware.Call) {
@@ -117,7 +117,7 @@ func TestSIGTERMBeforeV122KeepsTheLease(t *testing.T) {
 	assert.NotEmpty(t, c.holder())
 }
 
-// apiserver pkg/server/signal.go: the second signal exits directly.
+// A second signal exits immediately (apiserver pkg/server/signal.go).
 func TestASecondSIGTERMEndsTheReleaseOfTheLease(t *testing.T) {
 	c := newControl(t, 1, "cp-1")
 	p, ended := c.start("cp-1", "v1.36")
@@ -131,7 +131,7 @@ func TestASecondSIGTERMEndsTheReleaseOfTheLease(t *testing.T) {
 	assert.Equal(t, 1, ended.Code)
 }
 
-// K@1.36:cmd/kube-scheduler/app/server.go Run: an error after the scheduler has run is what it returns.
+// Without leader election, Run returns an error after the scheduler stops (K@1.36:cmd/kube-scheduler/app/server.go).
 func TestSIGTERMWithoutLeaderElectionIsAnError(t *testing.T) {
 	c := newControl(t, 1, "cp-1")
 	p, ended := c.start("cp-1", "v1.36", "--leader-elect=false")
@@ -166,7 +166,7 @@ func TestKilledSchedulersLeaseMustExpire(t *testing.T) {
 	assert.Equal(t, "cp-2", lead.Machine, "it waited for a scheduler to lead")
 }
 
-// causeNamed follows an event's causes to one of that reason.
+// findCause follows the causes of a trace event back to the first one with the given reason.
 func (c *control) causeNamed(id sim.EventID, reason string) sim.EventID {
 	for id != 0 {
 		e := c.kernel.Trace().Event(id)
@@ -179,7 +179,8 @@ func (c *control) causeNamed(id sim.EventID, reason string) sim.EventID {
 	return 0
 }
 
-// The API server is gone: renewals are tried for 10 s, releasing takes 5 s more, then the process ends with 1.
+// If the API server hangs, the leader tries to renew for 10s and to release the Lease for another 5s, then exits with
+// status 1.
 func TestLostLeaseExitsWithOne(t *testing.T) {
 	c := newControl(t, 1, "cp-1")
 	p, ended := c.start("cp-1", "v1.36")
@@ -193,7 +194,7 @@ func TestLostLeaseExitsWithOne(t *testing.T) {
 	assert.Equal(t, "Leaderelection lost", ended.Why)
 }
 
-// Caches are filled before the lease is competed for: a scheduler that cannot list does not lead.
+// Caches are synced before leader election starts, so a scheduler that cannot list never becomes leader.
 func TestCachesComeBeforeTheLease(t *testing.T) {
 	c := newControl(t, 1, "cp-1")
 	c.server.Hang = func(r *api.Request) bool { return r.Verb == api.List && r.Resource == api.StorageClasses }
@@ -244,7 +245,8 @@ podMaxBackoffSeconds: 3
 	assert.Equal(t, 3*time.Second, p.View().(*View).Scheduler.options.PodMaxBackoff)
 }
 
-// What the events.k8s.io API makes of a scheduler's events: no source, a reporting instance, a series for repetitions.
+// The scheduler's Events use the events.k8s.io form: they have a reporting instance instead of a source, and repeats
+// form a series.
 func TestEventObjects(t *testing.T) {
 	c := newControl(t, 1, "cp-1")
 	c.start("cp-1", "v1.36")
@@ -277,6 +279,7 @@ func TestEventObjects(t *testing.T) {
 			assert.Equal(t, int32(2), e.Series.Count, "later ones are counted in memory")
 		}
 	}
-	// The first refusal changes the pod; what is said of the new version is another event, then a series of it.
+	// The first failure updates the pod, so the next failure is a separate Event for the new version. Later failures form
+	// a series.
 	assert.Equal(t, map[string]int{"Scheduled Binding": 1, "FailedScheduling Scheduling": 2, "series": 1}, kinds)
 }

@@ -11,13 +11,13 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// Models kube-scheduler's preemption executor (pkg/scheduler/framework/preemption/executor.go, v1.36; in the scheduling
-// cycle up to v1.32). Leaves out: pods that wait in permit or pre-bind, pod groups.
+// Models kube-scheduler's preemption executor (pkg/scheduler/framework/preemption/executor.go, v1.36; part of the
+// scheduling cycle up to v1.32). Leaves out: pods that wait in Permit or PreBind, pod groups.
 
-// preemption is the deletion of a pod's victims, under way.
+// preemption tracks the in-progress deletion of a pod's victims.
 type preemption struct{ last *corev1.Pod }
 
-// preempt has the victims deleted: beside the cycle, or, up to v1.32, within it; then an error ends the cycle.
+// preempt deletes the victims asynchronously. Up to v1.32 it does so within the scheduling cycle and returns any error.
 func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilterResult) error {
 	var victims []*corev1.Pod
 	for _, victim := range result.Victims {
@@ -42,8 +42,8 @@ func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilte
 	return nil
 }
 
-// prepareCandidateAsync deletes the victims, the last one last: only then may the pod be tried again, so that the last
-// deletion is an event that it hears.
+// prepareCandidateAsync deletes the victims, saving one for last. The pod becomes eligible for scheduling only with
+// that last deletion, so that the deletion event requeues it.
 func (s *Scheduler) prepareCandidateAsync(p *sim.Proc, pod *corev1.Pod, victims []*corev1.Pod, node string) {
 	s.clearLowerNominations(p, pod, node)
 	last := len(victims) - 1
@@ -60,7 +60,7 @@ func (s *Scheduler) prepareCandidateAsync(p *sim.Proc, pod *corev1.Pod, victims 
 	}
 }
 
-// isRunningPreemption reports whether victims of the pod are still to be deleted.
+// isRunningPreemption reports whether the pod still has victims that are waiting to be deleted.
 func (s *Scheduler) isRunningPreemption(pod *corev1.Pod) bool {
 	underway := s.preempting[pod.UID]
 	if underway == nil {
@@ -73,13 +73,13 @@ func (s *Scheduler) isRunningPreemption(pod *corev1.Pod) bool {
 	return known && victim.DeletionTimestamp == nil
 }
 
-// preemptPod deletes one victim, with its own grace period. A victim that has gone by itself is no error.
+// preemptPod deletes one victim with its normal grace period. It is not an error if the victim is already gone.
 func (s *Scheduler) preemptPod(p *sim.Proc, pod, victim *corev1.Pod, node string) error {
 	if s.features.DisruptionTarget {
 		c := podConditionPatch{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue,
 			Reason:  corev1.PodReasonPreemptionByScheduler,
 			Message: defaultSchedulerName + ": preempting to accommodate a higher priority pod"}
-		if s.features.Minor < 27 { // 1.26.0
+		if s.features.Minor < 27 { // reason and message as of v1.26.0
 			c.Reason = "PreemptionByKubeScheduler"
 			c.Message = fmt.Sprintf("Kube-scheduler: preempting to accommodate a higher priority pod: %s/%s",
 				pod.Namespace, pod.Name)
@@ -111,7 +111,8 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// preemptedMessage is the text of 1.15.0, 1.26.0, 1.28.0, and of 1.29.0 and later.
+// preemptedMessage returns the message of the Preempted Event, as worded in v1.15.0, v1.26.0, v1.28.0, or v1.29.0 and
+// later.
 func (s *Scheduler) preemptedMessage(pod *corev1.Pod, node string) string {
 	switch {
 	case s.features.Minor >= 29:
@@ -124,7 +125,7 @@ func (s *Scheduler) preemptedMessage(pod *corev1.Pod, node string) string {
 	return fmt.Sprintf("Preempted by %s/%s on node %s", pod.Namespace, pod.Name, node)
 }
 
-// clearLowerNominations takes the node away from pods of lower priority that wait for it: they would not fit any more.
+// clearLowerNominations clears the nominations of lower-priority pods for node, because they may no longer fit.
 func (s *Scheduler) clearLowerNominations(p *sim.Proc, pod *corev1.Pod, node string) {
 	for _, other := range append([]*fwk.PodInfo(nil), s.queue.NominatedPodsForNode(node)...) {
 		if fwk.Priority(other.Pod) >= fwk.Priority(pod) || other.Pod.Status.NominatedNodeName == "" {
@@ -132,6 +133,6 @@ func (s *Scheduler) clearLowerNominations(p *sim.Proc, pod *corev1.Pod, node str
 		}
 		var patch podStatusPatch
 		patch.Status.NominatedNodeName = new(string)
-		_ = s.patchStatus(p, other.Pod, &patch) // upstream logs it; the pod keeps a nomination that means nothing
+		_ = s.patchStatus(p, other.Pod, &patch) // upstream only logs this error; the pod keeps a stale nomination
 	}
 }

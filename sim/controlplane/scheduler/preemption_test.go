@@ -21,8 +21,8 @@ func (w *world) eventsOf(reason string) (objects []string) {
 	return objects
 }
 
-// A pod of high priority takes the place of one of low priority, which gets its grace period; meanwhile the room is
-// kept.
+// A high-priority pod preempts a low-priority one. The victim gets its grace period, and the space stays reserved in
+// the meantime.
 func TestPreemptionMakesRoom(t *testing.T) {
 	for _, minor := range []int{20, 28, 31, 36} {
 		t.Run(fmt.Sprintf("v1.%d", minor), func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestPreemptionMakesRoom(t *testing.T) {
 			assert.Equal(t, []string{"pod/default/low-2"}, w.eventsOf("Preempted"), "the least important victim")
 			require.NotNil(t, w.pod("low-2").DeletionTimestamp)
 			assert.Equal(t, "worker-2", w.pod("high").Status.NominatedNodeName)
-			w.put(pod("rival", 3000, priority(50))) // may not take the room that comes free
+			w.put(pod("rival", 3000, priority(50))) // this pod must not take the space being freed
 			w.run(time.Second)
 			w.server.Remove(w.pod("low-2"))
 			w.run(12 * time.Second)
@@ -49,7 +49,7 @@ func TestPreemptionMakesRoom(t *testing.T) {
 	}
 }
 
-// A pod whose victim still ends is tried again for another reason: nobody else has to go for it.
+// If a pod is retried while its victim is still terminating, it preempts no additional pods.
 func TestNobodyElseIsPreemptedWhileTheFirstVictimEnds(t *testing.T) {
 	for _, minor := range []int{20, 28, 36} {
 		w := newWorld(t, 1, minor)
@@ -80,7 +80,8 @@ func TestPreemptionNever(t *testing.T) {
 	assert.Empty(t, w.eventsOf("Preempted"))
 }
 
-// The choice of the node: budgets first, then priorities, then how many, then their age.
+// Preemption picks a node by PDB violations, then by victim priorities, then by the number of victims, then by their
+// start time.
 func TestPreemptionChoosesTheNode(t *testing.T) {
 	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "guard"}}
 	budget.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "guarded"}}
@@ -93,7 +94,7 @@ func TestPreemptionChoosesTheNode(t *testing.T) {
 	}
 	for _, tc := range []struct {
 		name string
-		pods []*corev1.Pod // on worker-1 and worker-2
+		pods []*corev1.Pod // the pods running on worker-1 and worker-2
 		want string
 	}{
 		{"fewest budgets broken, whatever the priority", []*corev1.Pod{
@@ -112,7 +113,7 @@ func TestPreemptionChoosesTheNode(t *testing.T) {
 			pod("b", 3000, on("worker-2"), priority(8), started(20))}, "worker-2"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			for seed := range uint64(5) { // the first node that is tried is drawn
+			for seed := range uint64(5) { // the first candidate node is chosen at random
 				w := newWorld(t, seed, 36)
 				w.put(budget.DeepCopy())
 				w.put(node("worker-1", "a"))
@@ -129,12 +130,12 @@ func TestPreemptionChoosesTheNode(t *testing.T) {
 	}
 }
 
-// Up to v1.31 a victim whose budget is broken stands for its node, though others are more important.
+// Up to v1.31, a victim whose PDB is violated determines its node's rank, even if other victims have a higher priority.
 func TestVictimsOfBrokenBudgetsStoodFirst(t *testing.T) {
 	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "guard"}}
 	budget.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "guarded"}}
 	guarded := func(p *corev1.Pod) { p.Labels = map[string]string{"app": "guarded"} }
-	for minor, want := range map[int]string{31: "worker-1", 32: "worker-2"} { // any order: worlds of their own
+	for minor, want := range map[int]string{31: "worker-1", 32: "worker-2"} { // any order: each release runs in its own simulation
 		w := newWorld(t, 1, minor)
 		w.put(budget.DeepCopy())
 		w.put(node("worker-1", "a"))
@@ -149,7 +150,7 @@ func TestVictimsOfBrokenBudgetsStoodFirst(t *testing.T) {
 	}
 }
 
-// As many pods as possible are put back, the important ones first.
+// Preemption spares as many pods as possible, starting with the highest priority.
 func TestPreemptionSparesTheImportant(t *testing.T) {
 	w := newWorld(t, 1, 36)
 	w.put(node("worker-1", "a"))

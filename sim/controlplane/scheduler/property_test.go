@@ -14,9 +14,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// Whatever happens to nodes and pods: a pod is never bound to a node that is cordoned, repels it or has no room at
-// that instant, as the scheduler knew it; what counts on nodes is what is bound; and in the end nobody who fits is
-// left over.
+// For any sequence of node and pod changes: no pod is bound to a node that the scheduler sees as cordoned, tainted or
+// full; the cache's totals match its pods; and every pod that fits is eventually scheduled.
 func TestNeverBindsWhereAFilterRefuses(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		minor := rapid.SampledFrom([]int{20, 24, 31, 32, 36}).Draw(r, "minor")
@@ -35,7 +34,7 @@ func TestNeverBindsWhereAFilterRefuses(t *testing.T) {
 		})
 		w.run(10 * time.Second)
 		m.checkCache(r)
-		w.run(7 * time.Minute) // nothing happens any more; the flush finds whoever was forgotten
+		w.run(7 * time.Minute) // let the periodic flush retry any pod that missed an event
 		m.checkNobodyIsForgotten(r)
 	})
 }
@@ -92,7 +91,7 @@ func (m *machine) deletePod(r *rapid.T) {
 	}
 }
 
-// checkBinding runs at the instant of the decision.
+// checkBinding verifies a scheduling decision at the moment it is made.
 func (m *machine) checkBinding(r *rapid.T, name string) {
 	s := m.w.s
 	p, _ := s.informers.pods.Named("default", name)
@@ -107,7 +106,7 @@ func (m *machine) checkBinding(r *rapid.T, name string) {
 	require.False(r, repelled, "%s goes to %s, which repels it", name, on.Name())
 }
 
-// checkCache compares what counts on nodes with the pods, one by one.
+// checkCache verifies that each node's cached totals match its pods.
 func (m *machine) checkCache(r *rapid.T) {
 	s := m.w.s
 	counted := s.cache.CountPods("default", fwk.Selector{Text: "app=web",

@@ -16,29 +16,29 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models client-go's recorder of the events.k8s.io API (tools/events/event_broadcaster.go, v0.36), which
-// kube-scheduler uses since v1.19: an object for each event, a series when the same is said again of the same version
-// of an object. Leaves out: the refresh of a series each 30 min.
+// Models client-go's recorder for the events.k8s.io API (tools/events/event_broadcaster.go, v0.36): kube-scheduler uses
+// it since v1.19. Each Event gets an object, and repeats for the same version of an object form a series. Leaves out:
+// refreshing a series every 30 minutes.
 
 const (
-	seriesFinish   = 6 * time.Minute // finishTime: after so long a silence a series has ended
-	recordTries    = 12              // maxTriesPerEvent
+	seriesFinish   = 6 * time.Minute // a series ends after this long without a repeat (finishTime)
+	recordTries    = 12              // maximum attempts per Event (maxTriesPerEvent)
 	recordRetry    = 10 * time.Second
-	recordRetryMax = 12500 * time.Millisecond // wait.Jitter by a quarter
+	recordRetryMax = 12500 * time.Millisecond // recordRetry plus a wait.Jitter of 25%
 )
 
-// record is what the scheduler has to say about a pod.
+// podEvent is an Event that the scheduler records about a pod.
 type record struct {
 	pod     *corev1.Pod
-	kind    string // corev1.EventTypeNormal, corev1.EventTypeWarning
+	kind    string // corev1.EventTypeNormal or corev1.EventTypeWarning
 	reason  string
 	action  string
 	note    string
 	related *corev1.Pod
-	trace   sim.Event // Reason, Object and Message are filled in where they are empty
+	trace   sim.Event // the trace event; Record fills in Reason, Object and an empty Message
 }
 
-// eventRecorder writes event objects and trace events. It never waits.
+// eventRecorder writes Kubernetes Events and trace events. It never blocks.
 type eventRecorder struct {
 	client   api.Client
 	kernel   *sim.Kernel
@@ -46,10 +46,10 @@ type eventRecorder struct {
 	instance string
 	now      func() time.Time
 	started  time.Time
-	legacy   *controlplane.Recorder // before v1.19
+	legacy   *controlplane.Recorder // the core/v1 recorder, used before v1.19
 
 	cache map[recordKey]*corev1.Event
-	order []recordKey // of cache, oldest first
+	order []recordKey // the keys of cache, oldest first
 
 	writes sim.Spares[eventWrite]
 }
@@ -70,7 +70,8 @@ func newEventRecorder(s *Scheduler, client api.Client) *eventRecorder {
 	return r
 }
 
-// Record emits the trace event, sends the event object and returns the trace event. The current cause stays.
+// Record emits the trace event, sends the Kubernetes Event and returns the trace event's ID. It does not change the
+// current cause.
 func (r *eventRecorder) Record(e record) sim.EventID {
 	if r.legacy != nil {
 		return r.legacy.Record(controlplane.Event{Resource: api.Pods, Object: e.pod, Type: e.kind, Reason: e.reason,
@@ -141,7 +142,8 @@ func (r *eventRecorder) sendSeries(event *corev1.Event) {
 	r.send(w)
 }
 
-// finished reports whether an event was not said again for 6 min when upstream looked, which it does each 6 min.
+// isFinished reports whether event had not been repeated for 6 minutes at upstream's last cleanup, which runs every 6
+// minutes.
 func (r *eventRecorder) finished(event *corev1.Event, now time.Time) bool {
 	last := event.EventTime.Time
 	if event.Series != nil {
@@ -151,8 +153,8 @@ func (r *eventRecorder) finished(event *corev1.Event, now time.Time) bool {
 	return looked.Sub(last) > seriesFinish
 }
 
-// finishSeries forgets events that are finished, the oldest first; the last count of a series is written. It happens
-// when the next event is recorded.
+// finishSeries evicts finished Events from the cache, oldest first, and writes the final count of each series. It runs
+// whenever a new Event is recorded.
 func (r *eventRecorder) finishSeries(now time.Time) {
 	for len(r.order) > 0 {
 		event := r.cache[r.order[0]]
@@ -170,20 +172,20 @@ func (r *eventRecorder) finishSeries(now time.Time) {
 	}
 }
 
-// eventWrite is a request about an event in one piece of memory, which serves again once it is answered.
+// eventWrite holds an Event and its request in a single allocation, which is reused after a successful response.
 type eventWrite struct {
-	event   *corev1.Event // as it is remembered
-	object  corev1.Event  // as it is created
+	event   *corev1.Event // the cached Event
+	object  corev1.Event  // the copy sent in a create request
 	request api.Request
 	tries   int
 }
 
-// create has an event written as it is now.
+// create sends a request to create a snapshot of event.
 func (r *eventRecorder) create(event *corev1.Event, tries int) {
 	w := r.writes.Take()
 	w.event, w.tries = event, tries
 	w.object = *event
-	if event.Series != nil { // it goes on
+	if event.Series != nil { // copy the series, because the cached one keeps changing
 		series := *event.Series
 		w.object.Series = &series
 	}
@@ -192,7 +194,7 @@ func (r *eventRecorder) create(event *corev1.Event, tries int) {
 	r.send(w)
 }
 
-// send sends, and sends again when nobody answered.
+// send sends the request, and retries if it gets no response.
 func (r *eventRecorder) send(w *eventWrite) {
 	w.tries++
 	r.client.Start(&w.request, func(_ *api.Response, err error) { r.sent(w, err) })
@@ -205,9 +207,9 @@ func (r *eventRecorder) sent(w *eventWrite, err error) {
 		r.writes.Give(w)
 	case w.request.Verb == api.Patch && apierrors.IsNotFound(err):
 		r.create(w.event, w.tries-1)
-	case errors.As(err, &status), w.tries >= recordTries: // the server rejected it, or it has taken too long
+	case errors.As(err, &status), w.tries >= recordTries: // drop the Event: it was rejected or is out of retries
 	default:
-		again := *w // who got the request may still have it
+		again := *w // copy the request, because a server may still reference it
 		if w.request.Object != nil {
 			again.request.Object = &again.object
 		}

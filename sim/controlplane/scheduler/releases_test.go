@@ -14,7 +14,7 @@ import (
 	"ksim/sim/api"
 )
 
-// daemon makes a pod demand a node as the DaemonSet controller does.
+// pinnedTo pins a pod to node by node affinity, as the DaemonSet controller does.
 func daemon(node string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		p.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
@@ -24,7 +24,7 @@ func daemon(node string) func(*corev1.Pod) {
 	}
 }
 
-// The texts follow FitError.Error, the filters and the preemption of each release.
+// The expected messages follow FitError.Error, the filters and the preemption code of each release.
 func TestFailedSchedulingThroughTheReleases(t *testing.T) {
 	const cp = "{node-role.kubernetes.io/control-plane: }"
 	big := pod("big", 3000, priority(7))
@@ -70,7 +70,7 @@ func TestFailedSchedulingThroughTheReleases(t *testing.T) {
 }
 
 func TestPreemptedThroughTheReleases(t *testing.T) {
-	for minor, want := range map[int]struct{ text, condition string }{ // any order: worlds of their own
+	for minor, want := range map[int]struct{ text, condition string }{ // any order: each release runs in its own simulation
 		15: {"by default/high on node worker-1", ""},
 		16: {"Preempted by default/high on node worker-1", ""},
 		26: {"Preempted by default/high on node worker-1", "PreemptionByKubeScheduler"},
@@ -95,7 +95,7 @@ func TestPreemptedThroughTheReleases(t *testing.T) {
 	}
 }
 
-// texts returns the messages of the event objects of a reason.
+// eventMessages returns the messages of the Events with the given reason.
 func (w *world) texts(reason string) (texts []string) {
 	for _, obj := range w.server.List(api.Events) {
 		if e := obj.(*corev1.Event); e.Reason == reason {
@@ -106,7 +106,7 @@ func (w *world) texts(reason string) (texts []string) {
 }
 
 func TestBindingFailureThroughTheReleases(t *testing.T) {
-	for minor, want := range map[int]struct{ reason, message string }{ // any order: worlds of their own
+	for minor, want := range map[int]struct{ reason, message string }{ // any order: each release runs in its own simulation
 		13: {"BindingRejected", "Binding rejected: no"},
 		19: {"SchedulerError", "Binding rejected: no"},
 		25: {"SchedulerError", `binding rejected: running Bind plugin "DefaultBinder": no`},
@@ -122,8 +122,8 @@ func TestBindingFailureThroughTheReleases(t *testing.T) {
 	}
 }
 
-// Up to v1.13 every status that a node posts wakes pods that fit nowhere, and nothing else ends their wait; then there
-// is a back-off, and a flush.
+// Up to v1.13, every node status update requeues unschedulable pods, and there is no periodic flush. Later releases add
+// backoff and a flush.
 func TestHeartbeatsWokePodsUpToV113(t *testing.T) {
 	attempts := func(minor int) int {
 		w := newWorld(t, 1, minor)
@@ -149,7 +149,7 @@ func TestHeartbeatsWokePodsUpToV113(t *testing.T) {
 	assert.Zero(t, quiet.later("nowhere"), "no flush")
 }
 
-// later returns how often a pod was refused after the first second.
+// countRetries returns how many scheduling attempts of a pod failed after the first second.
 func (w *world) later(name string) (n int) {
 	for _, at := range w.attempts(name) {
 		if at > 1 {
@@ -159,8 +159,8 @@ func (w *world) later(name string) (n int) {
 	return n
 }
 
-// Errors of the binding: an event must come up to v1.27, the back-off alone is enough from v1.28 on. Up to v1.18 the
-// API server is asked first.
+// After a binding error, a pod needs a cluster event to be retried up to v1.27. Since v1.28, it is retried when its
+// backoff expires. Up to v1.18, the scheduler first rereads the pod from the API server.
 func TestBindingErrorsAreRetriedByThemselvesFromV128(t *testing.T) {
 	retried := func(minor int) bool {
 		w := newWorld(t, 1, minor)
@@ -182,8 +182,8 @@ func TestBindingErrorsAreRetriedByThemselvesFromV128(t *testing.T) {
 	}
 }
 
-// A pod that spread constraints refuse is woken from v1.31 on when a pod of its namespace is placed; before, the flush
-// finds it.
+// Since v1.31, a pod rejected by spread constraints is requeued when a pod in its namespace is assigned. Before that,
+// it waits for the periodic flush.
 func TestPlacedPodsWakeThoseThatSpreadRefusedFromV131(t *testing.T) {
 	for _, tc := range []struct {
 		minor int
@@ -206,7 +206,7 @@ func TestPlacedPodsWakeThoseThatSpreadRefusedFromV131(t *testing.T) {
 	}
 }
 
-// Nodes of equal scores take turns up to v1.15; v1.11 sorts them by name, the last first.
+// Up to v1.15, ties between nodes are broken round-robin. v1.11 first sorts them by name in descending order.
 func TestEqualNodesTookTurns(t *testing.T) {
 	order := func(minor int) []string {
 		w := newWorld(t, 1, minor)

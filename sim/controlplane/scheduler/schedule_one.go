@@ -14,16 +14,17 @@ import (
 )
 
 const (
-	// From so many nodes on, not all are looked at (schedule_one.go minFeasibleNodesToFind).
+	// minFeasibleNodesToFind is the minimum number of feasible nodes to find before filtering stops (schedule_one.go).
 	minFeasibleNodesToFind = 100
-	// At least so many per cent are (minFeasibleNodesPercentageToFind).
+	// minFeasibleNodesPercentageToFind is the lower bound of the adaptive percentage of nodes to find.
 	minFeasibleNodesPercentageToFind = 5
 )
 
-// errNoNodesAvailable is what a pod meets in a cluster without nodes (scheduler.go ErrNoNodesAvailable).
+// errNoNodesAvailable is the scheduling error in a cluster without nodes (scheduler.go ErrNoNodesAvailable).
 var errNoNodesAvailable = errors.New("no nodes available to schedule pods")
 
-// scheduleOne tries to give one pod a node. It returns when that is decided; the binding goes on beside it.
+// scheduleOne runs the scheduling cycle for one pod. It returns once the decision is made; binding continues
+// asynchronously.
 func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
 	s.explain(p, info)
 	pod := info.Pod
@@ -56,8 +57,8 @@ func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
 	}
 }
 
-// explain makes what led to this attempt the current cause. A pod that was there before this scheduler led waited for
-// that, not for itself.
+// setAttemptCause sets the trace cause of a scheduling attempt. For a pod that was queued before this scheduler became
+// leader, the cause is the leader election.
 func (s *Scheduler) explain(p *sim.Proc, info *queue.QueuedPodInfo) {
 	if info.Attempts == 1 && info.Timestamp < s.leadingSince && s.leadingCause != 0 {
 		since := info.Timestamp
@@ -70,7 +71,7 @@ func (s *Scheduler) explain(p *sim.Proc, info *queue.QueuedPodInfo) {
 	p.Because(info.Cause)
 }
 
-// postFilter tries to make room for a pod that fits nowhere.
+// postFilter tries preemption for a pod that fits on no node, and reports the scheduling failure.
 func (s *Scheduler) postFilter(p *sim.Proc, state *fwk.CycleState, info *queue.QueuedPodInfo, d *fwk.Diagnosis) {
 	nodes := len(s.cache.Nodes())
 	result, status := s.framework.RunPostFilterPlugins(state, info.PodInfo, d.NodeToStatus)
@@ -103,7 +104,7 @@ func joinReasons(reasons []string) string {
 	return text
 }
 
-// schedulePod returns the best node for a pod; nil and a diagnosis when there is none.
+// schedulePod returns the best node for a pod. If no node fits, it returns nil and fills in the diagnosis d.
 func (s *Scheduler) schedulePod(state *fwk.CycleState, info *queue.QueuedPodInfo, d *fwk.Diagnosis) (
 	*fwk.NodeInfo, error) {
 	if len(s.cache.Nodes()) == 0 {
@@ -119,7 +120,7 @@ func (s *Scheduler) schedulePod(state *fwk.CycleState, info *queue.QueuedPodInfo
 	return s.selectHost(feasible, s.framework.RunScorePlugins(state, info.PodInfo, feasible)), nil
 }
 
-// findNodesThatFitPod returns enough nodes that all filters accept, looking on where the last cycle stopped.
+// findNodesThatFitPod returns enough nodes that pass all filters, starting the search where the previous cycle stopped.
 func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo, d *fwk.Diagnosis) (
 	[]*fwk.NodeInfo, error) {
 	all := s.cache.Nodes()
@@ -135,7 +136,7 @@ func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo,
 		d.AddPluginStatus(status)
 		return nil, nil
 	}
-	// What a pod was nominated to is most likely the only node that has room for it.
+	// Try the nominated node first, because it is likely the only one with room for the pod.
 	if nominated := s.cache.Node(pod.Pod.Status.NominatedNodeName); nominated != nil && s.features.NominatedFirst {
 		if s.framework.RunFilterPluginsWithNominatedPods(state, pod, nominated) == nil {
 			return []*fwk.NodeInfo{nominated}, nil
@@ -162,15 +163,16 @@ func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo,
 	return feasible, nil
 }
 
-// unsaid is why the nodes were refused that were not looked at, in releases that did not say; preemption tries them.
+// unreportedStatus is the status of nodes that PreFilter excluded, in releases that report no reason for them.
+// Preemption still considers those nodes.
 var unsaid = fwk.NewStatus(fwk.Unschedulable, "")
 
-// findNodesThatPassFilters filters until it has found enough. Upstream does so with 16 workers, which changes the
-// order of what is found, not what.
+// findNodesThatPassFilters filters nodes until it has found enough feasible ones. Upstream uses 16 workers, which
+// affects only the order of the results.
 func (s *Scheduler) findNodesThatPassFilters(state *fwk.CycleState, pod *fwk.PodInfo, d *fwk.Diagnosis,
 	nodes []*fwk.NodeInfo) []*fwk.NodeInfo {
 	filter := s.framework.RunFilterPluginsWithNominatedPods
-	if !s.queue.Nominates() { // as mostly
+	if !s.queue.Nominates() { // the common case: no pod is nominated
 		filter = s.framework.RunFilterPlugins
 	}
 	enough := s.numFeasibleNodesToFind(len(nodes))
@@ -195,8 +197,8 @@ func (s *Scheduler) findNodesThatPassFilters(state *fwk.CycleState, pod *fwk.Pod
 	return s.feasible
 }
 
-// numFeasibleNodesToFind returns how many nodes are enough: all of fewer than 100, else 50 per cent less 1 for each 125
-// nodes (up to v1.13 not less), at least 5 per cent and 100.
+// numFeasibleNodesToFind returns how many feasible nodes to find. Below 100 nodes, that is all of them. Otherwise it is
+// 50% minus one point per 125 nodes (a fixed 50% up to v1.13), but at least 5% and at least 100 nodes.
 func (s *Scheduler) numFeasibleNodesToFind(nodes int) int {
 	if nodes < minFeasibleNodesToFind {
 		return nodes
@@ -211,7 +213,7 @@ func (s *Scheduler) numFeasibleNodesToFind(nodes int) int {
 	return max(nodes*percentage/100, minFeasibleNodesToFind)
 }
 
-// selectHost returns a node with the highest score, each such with the same probability.
+// selectHost returns the node with the highest score, breaking ties uniformly at random.
 func (s *Scheduler) selectHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.NodeInfo {
 	if s.features.RoundRobin {
 		return s.selectNextHost(nodes, scores)
@@ -231,7 +233,7 @@ func (s *Scheduler) selectHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.NodeI
 	return nodes[best]
 }
 
-// selectNextHost is selectHost of releases that let nodes take turns.
+// selectNextHost is selectHost for releases that break ties round-robin.
 func (s *Scheduler) selectNextHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.NodeInfo {
 	best := slices.Max(scores)
 	var ties []*fwk.NodeInfo
@@ -240,14 +242,15 @@ func (s *Scheduler) selectNextHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.N
 			ties = append(ties, nodes[i])
 		}
 	}
-	if s.features.Minor < 12 { // sorted, the last name first
+	if s.features.Minor < 12 { // v1.11 sorts tied nodes by name in descending order
 		slices.SortFunc(ties, func(a, b *fwk.NodeInfo) int { return strings.Compare(b.Name(), a.Name()) })
 	}
 	s.lastNodeIndex++
 	return ties[(s.lastNodeIndex-1)%len(ties)]
 }
 
-// assume counts the pod on its node from now on, so that the next pod is scheduled without waiting for the binding.
+// assume counts the pod against its node immediately, so that the next pod can be scheduled without waiting for the
+// binding.
 func (s *Scheduler) assume(info *queue.QueuedPodInfo, node *fwk.NodeInfo) {
 	s.cache.AssumePod(info.PodInfo, node.Name())
 	s.queue.DeleteNominatedPodIfExists(info.Pod.UID)

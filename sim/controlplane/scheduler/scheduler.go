@@ -20,19 +20,19 @@ import (
 	"ksim/sim/controlplane/scheduler/queue"
 )
 
-// defaultSchedulerName is whose pods these are (corev1.DefaultSchedulerName).
+// defaultSchedulerName is the spec.schedulerName of the pods that this scheduler handles.
 const defaultSchedulerName = corev1.DefaultSchedulerName
 
-// Options are what flags and the configuration file say, and where the scheduler runs.
+// Options holds the scheduler's settings from flags and the configuration file, and the host that it runs on.
 type Options struct {
 	Host                     string
-	PercentageOfNodesToScore int // 0: adaptive
+	PercentageOfNodesToScore int // 0 selects a percentage based on the cluster's size
 	PodInitialBackoff        time.Duration
 	PodMaxBackoff            time.Duration
-	// PodMaxInUnschedulablePods is how long a pod waits for an event before it is tried anyway.
+	// PodMaxInUnschedulablePods is how long an unschedulable pod waits for a cluster event before it is retried anyway.
 	PodMaxInUnschedulablePods time.Duration
-	RateLimit                 controlplane.RateLimit // of requests; events have as much again
-	// Exit ends the program.
+	RateLimit                 controlplane.RateLimit // limit for API requests; Events have a separate limit of the same size
+	// Exit terminates the process.
 	Exit func(status int, why string)
 }
 
@@ -40,12 +40,12 @@ func defaultOptions(f *fwk.Features) Options {
 	return Options{
 		PodInitialBackoff: queue.DefaultPodInitialBackoff, PodMaxBackoff: queue.DefaultPodMaxBackoff,
 		PodMaxInUnschedulablePods: f.PodMaxInUnschedulablePods,
-		// apis/config/v1/defaults.go: 50, 100
+		// 50 QPS and a burst of 100, the defaults in apis/config/v1/defaults.go.
 		RateLimit: controlplane.RateLimit{QPS: 50_000, Burst: 100},
 	}
 }
 
-// Scheduler watches for pods without a node and gives them one.
+// Scheduler watches for unscheduled pods and assigns them to nodes.
 //
 // Models kube-scheduler's Scheduler (pkg/scheduler/scheduler.go, schedule_one.go, v1.36).
 type Scheduler struct {
@@ -56,7 +56,7 @@ type Scheduler struct {
 	options  Options
 	random   *sim.Stream
 	recorder *eventRecorder
-	now      func() time.Time // of the machine's clock
+	now      func() time.Time // reads the machine's wall clock
 
 	cache     *cache.Cache
 	queue     *queue.PriorityQueue
@@ -65,12 +65,12 @@ type Scheduler struct {
 
 	nextStartNodeIndex int
 	lastNodeIndex      int
-	statuses           fwk.NodeToStatus // of the last cycle
+	statuses           fwk.NodeToStatus // filter results of the last cycle
 	feasible           []*fwk.NodeInfo
 	bindings           sim.Spares[binding]
 
 	preempting   map[types.UID]*preemption
-	told         map[types.UID]string // the last FailedScheduling message in the story
+	told         map[types.UID]string // the last FailedScheduling message traced for each pod
 	leadingSince sim.Time
 	leadingCause sim.EventID
 }
@@ -91,9 +91,9 @@ type informers struct {
 	servicesIn *controlplane.Index[*corev1.Service]
 }
 
-// New makes a scheduler for a release; Start starts its informers, Run schedules. Bindings, statuses and preemptions go
-// through one rate limit, in a large cluster the pace of scheduling; events have a client of their own
-// (cmd/kube-scheduler/app/options/options.go createClients, v1.36).
+// New returns a scheduler for a release. Call Start to start its informers, then Run to schedule pods. Bindings, status
+// updates and preemptions share one rate limit, which bounds scheduling throughput in a large cluster. Events use a
+// separate client (cmd/kube-scheduler/app/options/options.go createClients, v1.36).
 func New(client api.Client, release *api.Release, options Options, now func() time.Time) *Scheduler {
 	scope := client.Scope()
 	s := &Scheduler{client: controlplane.Throttled(client, options.RateLimit), scope: scope, kernel: scope.Kernel(),
@@ -114,12 +114,12 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 }
 
 func (s *Scheduler) newInformers(client api.Client) {
-	if s.features.Minor < 35 { // lists are watches since (client-go features/known_features.go WatchListClient)
+	if s.features.Minor < 35 { // since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
 		client = s.client
 	}
 	inf := &s.informers
 	inf.pods = controlplane.NewInformer[*corev1.Pod](client, controlplane.InformerConfig{Resource: api.Pods,
-		// Pods that have ended take no room (pkg/scheduler/scheduler.go newPodInformer).
+		// Terminated pods use no resources, so they are not watched (pkg/scheduler/scheduler.go newPodInformer).
 		Fields: fields.AndSelectors(fields.OneTermNotEqualSelector("status.phase", string(corev1.PodSucceeded)),
 			fields.OneTermNotEqualSelector("status.phase", string(corev1.PodFailed)))})
 	inf.nodes = newInformer[*corev1.Node](client, api.Nodes)
@@ -139,10 +139,10 @@ func newInformer[T api.Object](client api.Client, r *api.Resource) *controlplane
 	return controlplane.NewInformer[T](client, controlplane.InformerConfig{Resource: r})
 }
 
-// Start starts the informers and waits, however long, until all have synced.
+// Start starts the informers and blocks until all have synced. It has no timeout.
 func (s *Scheduler) Start(p *sim.Proc) {
 	inf := &s.informers
-	inf.nodes.Start() // nodes first: pods come to a picture that has their nodes
+	inf.nodes.Start() // start with nodes, so that they are cached before their pods arrive
 	inf.pods.Start()
 	inf.namespaces.Start()
 	inf.services.Start()
@@ -157,7 +157,8 @@ func (s *Scheduler) Start(p *sim.Proc) {
 		inf.statefuls, inf.budgets, inf.claims, inf.classes, inf.volumes)
 }
 
-// Run schedules one pod after the other, for ever. Pods that were there before wait for this, not for themselves.
+// Run schedules pods one at a time and never returns. The trace attributes the wait of already queued pods to this
+// scheduler becoming leader.
 func (s *Scheduler) Run(p *sim.Proc) {
 	s.leadingSince, s.leadingCause = p.Now(), s.kernel.Cause()
 	s.queue.Run()
@@ -167,10 +168,11 @@ func (s *Scheduler) Run(p *sim.Proc) {
 	}
 }
 
-// cycleTime is how long one scheduling cycle takes. chosen: a few hundred pods a second, as a real scheduler manages.
+// cycleTime is an estimate of the duration of one scheduling cycle; not measured. It allows hundreds of pods per
+// second, like a real scheduler.
 const cycleTime = time.Millisecond
 
-// listers gives plugins what they ask of informers, queue and clock.
+// listers returns the functions through which plugins access the informers, the queue and the clock.
 func (s *Scheduler) listers() *fwk.Listers {
 	inf := &s.informers
 	return &fwk.Listers{

@@ -20,21 +20,21 @@ import (
 	"ksim/sim/hardware"
 )
 
-// world is a scheduler before an API server that does what it is told.
+// fixture is a test setup with a scheduler and a fake API server.
 type world struct {
 	t      testing.TB
 	kernel *sim.Kernel
 	server *fakeapi.Server
 	s      *Scheduler
-	// bindError, when set, is asked before each binding.
+	// bindError, if set, is called before each binding and can fail it.
 	bindError func(pod string) error
-	// deciding, when set, is told of each binding before it is sent.
+	// onBind, if set, is called before each binding is sent.
 	deciding func(pod string)
-	bound    []string // pod -> node, in order
+	bound    []string // completed bindings as "pod node", in order
 	uid      int
 }
 
-// binder adds the binding subresource to the fake API server.
+// bindingClient wraps a fake API client to add the binding subresource.
 type binder struct {
 	api.Client
 	w *world
@@ -113,7 +113,7 @@ func (w *world) run(d time.Duration) {
 	require.NoError(w.t, w.kernel.RunUntil(w.kernel.Now().Add(d)))
 }
 
-// node makes a node with 4 cores, 8 GiB and 110 pods.
+// makeNode returns a node with 4 cores, 8 GiB of memory and room for 110 pods.
 func node(name, zone string, change ...func(*corev1.Node)) *corev1.Node {
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{
 		corev1.LabelHostname: name, corev1.LabelTopologyZone: zone}}}
@@ -135,7 +135,7 @@ func controlPlane(n *corev1.Node) {
 
 func cordoned(n *corev1.Node) { n.Spec.Unschedulable = true }
 
-// pod makes a pod of app web that asks for some CPU.
+// makePod returns a pod with the label app=web that requests milliCPU.
 func pod(name string, milliCPU int64, change ...func(*corev1.Pod)) *corev1.Pod {
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name,
 		Labels: map[string]string{"app": "web"}}}
@@ -166,7 +166,7 @@ func (w *world) pod(name string) *corev1.Pod {
 	return p
 }
 
-// nodeOf returns where a pod runs, "" if nowhere.
+// nodeOf returns the node of the named pod, or "" if it is unscheduled.
 func (w *world) nodeOf(name string) string {
 	if p := w.pod(name); p != nil {
 		return p.Spec.NodeName
@@ -183,7 +183,7 @@ func (w *world) message(name string) string {
 	return ""
 }
 
-// attempts returns when FailedScheduling was told of a pod, in seconds.
+// failureTimes returns the times, in seconds, of a pod's FailedScheduling trace events.
 func (w *world) attempts(name string) (at []float64) {
 	for _, e := range w.kernel.Trace().Events() {
 		if e.Reason == "FailedScheduling" && e.Object == "pod/default/"+name {
@@ -195,7 +195,8 @@ func (w *world) attempts(name string) (at []float64) {
 
 func (w *world) update(obj api.Object) { w.server.Put(obj) }
 
-// course is the cluster that the recorded texts come from: cp-1 and worker-1..4 in zones a, b and c.
+// addRecordedCluster creates the nodes of the cluster on which the expected messages were recorded: cp-1 and worker-1
+// to worker-4, in zones a, b and c.
 func (w *world) course() {
 	w.put(node("cp-1", "a", controlPlane))
 	for i, zone := range []string{"a", "b", "c", "b"} {
@@ -257,8 +258,8 @@ func TestNoNodesAvailable(t *testing.T) {
 	assert.Equal(t, "worker-1", w.nodeOf("web-1"))
 }
 
-// Four replicas on four workers in three zones: the defaults are soft, yet with nothing else on the nodes each gets
-// its own.
+// The default spread constraints are soft, but on four empty workers in three zones, each of four replicas gets its own
+// node.
 func TestReplicasSpreadOverNodes(t *testing.T) {
 	for seed := range uint64(20) {
 		w := newWorld(t, seed, 36)
@@ -280,7 +281,7 @@ func TestReplicasSpreadOverNodes(t *testing.T) {
 	}
 }
 
-// A replacement does not move back, and goes to where there are fewest of its kind.
+// A replacement pod goes to the node and zone with the fewest pods of the same workload.
 func TestReplacementGoesWhereFewestAre(t *testing.T) {
 	w := newWorld(t, 3, 36)
 	w.course()
@@ -382,6 +383,6 @@ func TestThrottlingPacesBindings(t *testing.T) {
 		w.put(pod(fmt.Sprintf("web-%d", i), 10))
 	}
 	w.run(3 * time.Second)
-	// A burst of 100, then 50 a second (--kube-api-qps, --kube-api-burst).
+	// Expect a burst of 100, then 50 bindings per second (--kube-api-qps, --kube-api-burst).
 	assert.InDelta(t, 100+3*50, len(w.bound), 10)
 }

@@ -12,15 +12,16 @@ import (
 	"ksim/sim/controlplane/scheduler/queue"
 )
 
-// Models the PreBind of kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding/binder.go,
-// v1.36): claims that wait for their first consumer get its node, and the pod is bound after its claims.
+// Models PreBind of kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding/binder.go,
+// v1.36): WaitForFirstConsumer claims are assigned the pod's node, and the pod is bound once its claims are.
 
 const (
-	// pkg/volume/util AnnSelectedNode.
+	// annSelectedNode is the claim annotation that names the node chosen for its pod (pkg/volume/util AnnSelectedNode).
 	selectedNode = "volume.kubernetes.io/selected-node"
-	// pkg/volume/util AnnBoundByController.
+	// annBoundByController marks a volume whose binding was not set by a user (pkg/volume/util AnnBoundByController).
 	boundByController = "pv.kubernetes.io/bound-by-controller"
-	// volumebinding BindPodVolumes: a look each second; apis/config/v1 defaults.go VolumeBindingArgs.BindTimeoutSeconds.
+	// Poll interval and timeout for volume binding (volumebinding BindPodVolumes; apis/config/v1 defaults.go
+	// VolumeBindingArgs.BindTimeoutSeconds).
 	volumeBindingPoll    = time.Second
 	volumeBindingTimeout = 10 * time.Minute
 )
@@ -39,7 +40,7 @@ func (s *Scheduler) unboundClaims(pod *corev1.Pod) []*corev1.PersistentVolumeCla
 	return unbound
 }
 
-// preBind binds a pod, after its claims if they wait for it.
+// preBind binds the pod's unbound claims, if any, and then the pod.
 func (s *Scheduler) preBind(info *queue.QueuedPodInfo, node string) {
 	claims := s.unboundClaims(info.Pod)
 	if len(claims) == 0 {
@@ -55,8 +56,8 @@ func (s *Scheduler) preBind(info *queue.QueuedPodInfo, node string) {
 	})
 }
 
-// reserveVolume gives a claim a free volume that the node reaches, if there is one: the volume controller binds them
-// (volume.GetBindVolumeToClaim).
+// reserveVolume reserves an available volume that node can reach for claim, and reports whether it found one. The
+// volume controller completes the binding (volume.GetBindVolumeToClaim).
 func (s *Scheduler) reserveVolume(p *sim.Proc, claim *corev1.PersistentVolumeClaim, node string) (bool, error) {
 	at, ok := s.informers.nodes.Named("", node)
 	if !ok {
@@ -81,7 +82,7 @@ func (s *Scheduler) reserveVolume(p *sim.Proc, claim *corev1.PersistentVolumeCla
 	return true, err
 }
 
-// bindVolumes has claims bound to volumes that can be used at a node.
+// bindVolumes requests volumes on node for the given claims and waits until they are bound.
 func (s *Scheduler) bindVolumes(p *sim.Proc, pod *corev1.Pod, claims []*corev1.PersistentVolumeClaim,
 	node string) error {
 	cause, began := s.kernel.Cause(), p.Now()

@@ -12,7 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// A pod that fits nowhere is tried again when something happens that may help it, after its back-off; else after 5 min.
+// An unschedulable pod is retried, after its backoff, when a cluster event may have made it schedulable. Otherwise it
+// is retried after 5 minutes.
 
 func TestPodIsTriedWhenANodeIsUncordoned(t *testing.T) {
 	for _, minor := range []int{20, 31, 36} {
@@ -54,8 +55,8 @@ func TestPodIsTriedWhenAPodIsDeleted(t *testing.T) {
 	}
 }
 
-// Every change of a node's taints, also a new taint, has a pod tried again that node affinity refused. This is what the
-// real v1.36 was seen to do: FailedScheduling of a pod without a chance at each taint that comes and goes.
+// Any change to a node's taints, even a new taint, requeues a pod that node affinity rejected. This was observed on a
+// real v1.36 cluster, where a pod that could never fit got a FailedScheduling Event for every taint added or removed.
 func TestAnyTaintChangeWakesWhomNodeAffinityRefused(t *testing.T) {
 	w := newWorld(t, 1, 36)
 	w.course()
@@ -80,7 +81,7 @@ func TestHintsLeaveOthersAlone(t *testing.T) {
 	require.Len(t, w.attempts("web-1"), 1)
 	labelled := node("worker-1", "a")
 	labelled.Labels["disk"] = "ssd"
-	w.update(labelled) // no help for a pod that lacks CPU
+	w.update(labelled) // a label change cannot help a pod that needs more CPU
 	w.run(20 * time.Second)
 	assert.Len(t, w.attempts("web-1"), 1)
 	smaller := node("worker-1", "a")
@@ -109,8 +110,8 @@ func TestAffinityIsMetByALaterPod(t *testing.T) {
 	}
 }
 
-// Nothing happens: the flush comes at the first look, each 30 s, that finds the pod older than 5 min (60 s up to
-// v1.23).
+// Without cluster events, an unschedulable pod is retried by the flush, which runs every 30s, once it has waited for
+// more than 5 minutes (60s up to v1.23).
 func TestFlushOfUnschedulablePods(t *testing.T) {
 	for _, tc := range []struct {
 		minor int
@@ -132,7 +133,8 @@ func TestFlushOfUnschedulablePods(t *testing.T) {
 	}
 }
 
-// Refusals in a row wait 1, 2, 4, 8, 10, 10 s, if only pods with a chance keep the scheduler from being idle.
+// Consecutive rejections back off for 1, 2, 4, 8, 10 and 10 seconds, provided that the scheduler does not pop pods from
+// the backoff queue early.
 func TestBackoffDoublesToTenSeconds(t *testing.T) {
 	w := newWorld(t, 1, 31)
 	w.put(node("worker-1", "a"))
@@ -140,7 +142,7 @@ func TestBackoffDoublesToTenSeconds(t *testing.T) {
 	w.put(pod("web-1", 1000))
 	stop := w.kernel.Now().Add(60 * time.Second)
 	n := 0
-	for w.kernel.Now() < stop { // another pod goes each tenth of a second
+	for w.kernel.Now() < stop { // delete another pod every 100ms to trigger requeues
 		name := "passing"
 		w.put(pod(name, 1, on("worker-1")))
 		w.run(50 * time.Millisecond)
@@ -157,7 +159,7 @@ func TestBackoffDoublesToTenSeconds(t *testing.T) {
 	}
 }
 
-// From v1.33 on a scheduler with nothing else to do takes pods out of their back-off.
+// Since v1.33, an idle scheduler pops pods from the backoff queue early.
 func TestIdleSchedulerDoesNotWaitForBackoffs(t *testing.T) {
 	w := newWorld(t, 1, 36)
 	w.put(node("worker-1", "a"))

@@ -28,11 +28,12 @@ type connection struct {
 	*gateway.Connection
 	member  *raft.Direct
 	release *api.Release
-	active  int  // calls that have not ended
-	read    bool // simulated API servers read what is stored
+	active  int  // number of calls in progress
+	read    bool // simulated API servers read the stored values, so writes are validated
 }
 
-// Protocol is the API of an etcd that stores a cluster of that release. apiServers says whether the cluster has any.
+// Protocol returns the gateway protocol for an etcd that backs a cluster of the given Kubernetes release. apiServers is
+// true if the cluster has API servers.
 func Protocol(release *api.Release, apiServers bool) gateway.Protocol {
 	return func(c *gateway.Connection) gateway.Handler {
 		x := &connection{Connection: c, release: release, read: apiServers}
@@ -42,7 +43,7 @@ func Protocol(release *api.Release, apiServers bool) gateway.Protocol {
 }
 
 func (c *connection) handle(p *sim.Proc, call *gateway.Call) error {
-	if c.member.Draining() && c.active == 0 { // after a GOAWAY, a client dials anew
+	if c.member.Draining() && c.active == 0 { // after a GOAWAY, a client reconnects
 		c.Lost(hardware.ErrClosed)
 		return nil
 	}
@@ -58,7 +59,7 @@ func (c *connection) handle(p *sim.Proc, call *gateway.Call) error {
 	return nil
 }
 
-// serveHTTP answers /health, /livez, /readyz and /version.
+// serveHTTP serves /health, /livez, /readyz and /version.
 func (c *connection) serveHTTP(p *sim.Proc, call *gateway.Call) error {
 	header := gateway.Header{"Content-Type": {"text/plain; charset=utf-8"}}
 	path, _, _ := strings.Cut(call.URL, "?")
@@ -87,8 +88,8 @@ type rpc struct {
 	member   *raft.Direct
 	release  *api.Release
 	metadata raft.Metadata
-	read     bool // simulated API servers read what is stored
-	begun    bool // the header has been sent
+	read     bool // simulated API servers read the stored values, so writes are validated
+	begun    bool // the response header has been sent
 }
 
 func (r *rpc) serve(p *sim.Proc) error {
@@ -130,7 +131,7 @@ func (r *rpc) serve(p *sim.Proc) error {
 	return err
 }
 
-// receive waits for the client's next message, and decodes it. ok is false if the client has sent all.
+// receive waits for the client's next message and decodes it. ok is false once the client has finished sending.
 func (r *rpc) receive(p *sim.Proc, into proto.Message) (ok bool, err error) {
 	data, ok := r.Next(p)
 	if limit := r.member.MaxMessageBytes(); len(data) > limit {
@@ -140,7 +141,7 @@ func (r *rpc) receive(p *sim.Proc, into proto.Message) (ok bool, err error) {
 	return ok, decodeRequest([]byte(data), into)
 }
 
-// send adds a message to the answer.
+// send sends one response message to the client.
 func (r *rpc) send(message proto.Message) {
 	if !r.Heard() {
 		return
@@ -158,18 +159,18 @@ func (r *rpc) begin() {
 	}
 }
 
-// stream runs serve until it returns, or until the member ends the stream.
+// stream runs serve until it returns or the member ends the stream.
 func (r *rpc) stream(p *sim.Proc, serve func(*sim.Proc) error) error {
 	end := sim.NewFuture[bool]()
 	defer r.member.Cancel(r.member.Start(raft.Metadata{RequireLeader: r.metadata.RequireLeader}, &raft.StreamRequest{},
 		func(_ any, err error, _ bool) { end.Resolve(true, err) }))
-	r.metadata.RequireLeader = false // it holds for the stream, not for each message
+	r.metadata.RequireLeader = false // the requirement applies to the stream, not to each message
 	p.Scope().Go("stream", func(p *sim.Proc) { end.Resolve(true, serve(p)) })
 	_, err := end.Await(p, sim.Forever)
 	return err
 }
 
-// keepAlive renews a lease for each message.
+// keepAlive serves a LeaseKeepAlive stream, renewing a lease for each request message.
 func (r *rpc) keepAlive(p *sim.Proc) error {
 	for {
 		request := &pb.LeaseKeepAliveRequest{}
@@ -186,7 +187,7 @@ func (r *rpc) keepAlive(p *sim.Proc) error {
 	}
 }
 
-// metadataOf reads whether the client demands a leader (api/v3rpc/rpctypes/md.go).
+// metadataOf extracts the client's require-leader setting from the request header (api/v3rpc/rpctypes/md.go).
 func metadataOf(h gateway.Header) raft.Metadata {
 	return raft.Metadata{RequireLeader: h.Get("Hasleader") == "true"}
 }
@@ -195,7 +196,7 @@ func unimplemented(format string, args ...any) error {
 	return &raft.Error{Code: raft.Unimplemented, Text: fmt.Sprintf(format, args...)}
 }
 
-// trailerOf words the end of a call as gRPC does: a number, and a text in percent-encoding.
+// trailerOf returns the gRPC trailer for err: the status code and the percent-encoded message.
 func trailerOf(err error) gateway.Header {
 	if err == nil {
 		return gateway.Header{"Grpc-Status": {"0"}}

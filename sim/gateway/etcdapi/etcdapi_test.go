@@ -18,9 +18,10 @@ import (
 	"ksim/sim/raft"
 )
 
-// The tests of internal/live/serve run the real etcdctl. These cover what it does not send.
+// The tests in internal/live/serve run the real etcdctl. The tests here cover requests that etcdctl does not send.
 
-// msg encodes pairs of a field's number and its value: an int, or a string, which may be another message.
+// msg encodes a protobuf message from pairs of field number and value. A value is an int or a string, which may be a
+// nested message.
 func msg(pairs ...any) string {
 	var b []byte
 	for i := 0; i < len(pairs); i += 2 {
@@ -34,22 +35,22 @@ func msg(pairs ...any) string {
 	return string(b)
 }
 
-// rig is three members and a client of the first one.
+// fixture is a three-member etcd cluster with a client connected to the first member.
 type rig struct {
 	t         *testing.T
 	kernel    *sim.Kernel
 	machines  []*hardware.Machine
 	members   []*hardware.Process
 	clients   *gateway.Clients
-	connected int       // how often the client was told so
-	answers   []*answer // by the call's number - 1
+	connected int       // number of Connected notifications received
+	answers   []*answer // indexed by call number minus 1
 }
 
 type answer struct {
 	call     int
-	code     int      // of HTTP
-	messages []string // of gRPC: without their headers
-	status   string   // of gRPC: the code and its text; "": the call is open
+	code     int      // HTTP status code
+	messages []string // gRPC messages, with their response headers stripped
+	status   string   // gRPC status code and message; "" while the call is open
 }
 
 func newRig(t *testing.T, running int) *rig {
@@ -114,7 +115,7 @@ func (r *rig) request(m *gateway.Message) *answer {
 	return a
 }
 
-// open begins a call; metadata is pairs of a name and its value.
+// open starts a call. metadata holds alternating names and values.
 func (r *rig) open(method string, metadata ...string) *answer {
 	header := gateway.Header{"Content-Type": {"application/grpc"}}
 	for i := 0; i < len(metadata); i += 2 {
@@ -123,7 +124,7 @@ func (r *rig) open(method string, metadata ...string) *answer {
 	return r.request(&gateway.Message{Method: "POST", URL: "/etcdserverpb." + method, Header: header, Streams: true})
 }
 
-// send sends a message, and returns the messages that have come since the last look.
+// send sends a message on a call and returns the messages received since the last takeMessages.
 func (r *rig) send(to *answer, message string) []string {
 	r.receive(&gateway.Message{Does: gateway.Send, Call: to.call, Body: message})
 	return to.take()
@@ -141,7 +142,7 @@ func (r *rig) call(method, message string, metadata ...string) *answer {
 	return a
 }
 
-// must returns the answer to a call that has to succeed.
+// mustCall makes a call that must succeed and returns its response.
 func (r *rig) must(method, message string, metadata ...string) string {
 	r.t.Helper()
 	a := r.call(method, message, metadata...)
@@ -241,7 +242,7 @@ func TestHandshakeWaitsUntilTheMemberServes(t *testing.T) {
 	r.startMember()
 	r.run(10 * time.Second)
 	assert.Equal(t, 1, r.connected)
-	for number := 2; number <= 20; number++ { // the member's greeting may arrive before the dial has ended, or after
+	for number := 2; number <= 20; number++ { // the member's greeting may arrive before or after the dial completes
 		r.clients.Receive(&gateway.Message{Does: gateway.Connect, Connection: number, API: gateway.Etcd,
 			Address: "m0:2379"})
 	}
@@ -279,7 +280,8 @@ func TestCorruptAlarmStopsWrites(t *testing.T) {
 	r.must("KV/DeleteRange", msg(1, "a"))
 }
 
-// randomMessage has few different keys and numbers, so that many requests are valid.
+// randomMessage returns a random protobuf message. It uses few distinct keys and numbers, so that many requests are
+// valid.
 func randomMessage(random *rand.Rand, depth int) (message string) {
 	for range random.IntN(4) {
 		values := []any{0, 1, 2, 3, -1, 1 << 62, "", "a", "b", "\x00", "https://m9:2380"}

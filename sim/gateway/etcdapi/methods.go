@@ -11,7 +11,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// checkMethod refuses a method that came with a later release than the member's.
+// checkMethod returns an error if the method is newer than the member's etcd version.
 func (r *rpc) checkMethod(method string) error {
 	minor := 0
 	switch method {
@@ -31,7 +31,7 @@ func (r *rpc) checkMethod(method string) error {
 	return unimplemented("unknown method %s for service etcdserverpb.%s", name, service)
 }
 
-// checkValues refuses a request that may store a value which the simulated API servers cannot read or would refuse.
+// checkValues rejects a request that could store a value that the simulated API servers cannot decode or would reject.
 func checkValues(codec *api.Codec, request any) error {
 	switch r := request.(type) {
 	case *raft.PutRequest:
@@ -54,7 +54,7 @@ func checkValues(codec *api.Codec, request any) error {
 	return nil
 }
 
-// changeOf says in a few words what a request changes; "": nothing.
+// describeChange returns a short description of what a request modifies, or "" if it is read-only.
 func changeOf(request any) string {
 	switch r := request.(type) {
 	case *raft.PutRequest:
@@ -90,7 +90,7 @@ func changeOf(request any) string {
 	return ""
 }
 
-// firstChange names the first write of a transaction.
+// describeFirstWrite describes the first write in a transaction, or returns "" if there is none.
 func firstChange(r *raft.TxnRequest) string {
 	for _, op := range slices.Concat(r.Success, r.Failure) {
 		switch {
@@ -107,7 +107,7 @@ func firstChange(r *raft.TxnRequest) string {
 	return ""
 }
 
-// printable returns the beginning of a key, with escapes for the bytes that a terminal cannot show.
+// printableKey returns up to the first 200 bytes of a key, with unprintable bytes escaped.
 func printable(key []byte) string {
 	const most = 200
 	quoted := strconv.Quote(string(key[:min(len(key), most)]))

@@ -13,14 +13,14 @@ import (
 	"ksim/sim/raft/dbfile"
 )
 
-// Models the versions in which API servers store objects, in the snapshots that real clients save
+// Models the storage versions of API objects in snapshots that real clients save
 // (pkg/kubeapiserver/default_storage_factory_builder.go, v1.20 to v1.36). Leaves out: Ingresses before v1.19,
-// CustomResourceDefinitions before v1.16, and managedFields of objects that no real client has written or applied.
+// CustomResourceDefinitions before v1.16, and the managedFields of objects that no real client has written or applied.
 
-// snapshotChunk is v3rpc.snapshotSendBufferSize.
+// snapshotChunkSize is the number of bytes per snapshot message, as in etcd's v3rpc.snapshotSendBufferSize.
 const snapshotChunk = 32 << 10
 
-// sendSnapshot sends the database file in pieces, and then its SHA-256.
+// sendSnapshot streams the database file in chunks, followed by its SHA-256.
 func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
 	version := ""
 	if r.member.Since(6) {
@@ -35,14 +35,14 @@ func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
 	r.send(&pb.SnapshotResponse{Blob: file[len(file)-sha256.Size:], Version: version})
 }
 
-// readableIn returns a function that gives a stored object a version that a real API server of the release knows. ksim
-// stores each kind in one version, which may be newer than the release. The beta version before it has the same
-// protobuf fields, so only the envelope changes.
+// storageVersionConverter returns a function that converts a stored object to an API version that a real API server of
+// the given release can read. ksim stores each kind in a single version, which may be newer than the release. The
+// preceding beta version has the same protobuf fields, so only the envelope changes.
 func readableIn(release *api.Release) func(value []byte) []byte {
 	older := map[runtime.TypeMeta]string{}
 	for _, r := range release.Resources() {
 		stored, known := r.GVK.GroupVersion().String(), release.Shown(r)
-		if r == api.EndpointSlices { // its two versions differ only in the names of fields
+		if r == api.EndpointSlices { // the two EndpointSlice versions differ only in field names
 			known = release.Versions(r)[0]
 		}
 		if known != stored {
@@ -57,7 +57,7 @@ func readableIn(release *api.Release) func(value []byte) []byte {
 			return value
 		}
 		envelope.APIVersion = older[envelope.TypeMeta]
-		rest, _ = envelope.Marshal() // cannot fail: it has only texts and bytes
+		rest, _ = envelope.Marshal() // cannot fail: the envelope contains only strings and bytes
 		return append([]byte(magic), rest...)
 	}
 }

@@ -11,23 +11,23 @@ import (
 	"ksim/sim/raft"
 )
 
-// noWatch is the ID in a response that is about no single watch (clientv3.InvalidWatchID).
+// invalidWatchID is the watch ID in a response that applies to no particular watch (clientv3.InvalidWatchID).
 const noWatch = -1
 
-// watchStream is a client's stream of watches. Each watch is a call of its own to the member.
+// watchStream is a client's Watch stream, which multiplexes watches. Each watch is a separate call to the member.
 //
 // Models etcd's serverWatchStream (server/etcdserver/api/v3rpc/watch.go and storage/mvcc/watcher.go, v3.6).
 type watchStream struct {
 	*rpc
 	watches []*watch
 	nextID  int64
-	owed    int // requests that are being served, and watches that wait for events of the past
+	owed    int // number of requests in progress plus watches still catching up on past events
 }
 
-// watch is one watch of a stream. After a compaction has ended it, it keeps its ID until the client cancels it.
+// watch is one watch in a stream. If a compaction ends it, it keeps its ID until the client cancels it.
 type watch struct {
 	id     int64
-	call   uint64 // its number at the member
+	call   uint64 // ID of the call to the member that serves this watch
 	oneKey bool
 }
 
@@ -43,7 +43,7 @@ func (s *watchStream) serve(p *sim.Proc) error {
 		if err != nil {
 			return err
 		}
-		if !ok { // the watches go on when the client has no more to say
+		if !ok { // watches continue after the client closes its side of the stream
 			_, err := sim.NewFuture[bool]().Await(p, sim.Forever)
 			return err
 		}
@@ -62,7 +62,7 @@ func (s *watchStream) serve(p *sim.Proc) error {
 	}
 }
 
-// owe counts the answers that the client has yet to get, and notes what the client waits for.
+// addPending adjusts the number of outstanding responses and updates what the client is waiting for.
 func (s *watchStream) owe(more int) {
 	s.owed += more
 	switch {
@@ -79,7 +79,7 @@ func (s *watchStream) find(id int64) int {
 	return slices.IndexFunc(s.watches, func(w *watch) bool { return w.id == id })
 }
 
-// create opens a watch, and waits until the member has confirmed or refused it.
+// create opens a watch and waits until the member has accepted or rejected it.
 func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 	if r.WatchId != 0 && s.find(r.WatchId) >= 0 {
 		return s.refuse(p, "mvcc: duplicate watch ID provided on the WatchStream")
@@ -116,7 +116,7 @@ func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 		s.sendEvents(m, r.Fragment)
 	})
 	defer func() {
-		if !created.Done() { // the stream has ended meanwhile
+		if !created.Done() { // the stream ended before the watch was created
 			s.member.Cancel(w.call)
 		}
 	}()
@@ -131,7 +131,7 @@ func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 	return nil
 }
 
-// add notes a watch, and returns its ID: the next free one, unless the client has chosen it.
+// add registers a watch and returns its ID, which is the next free one unless the client chose one.
 func (s *watchStream) add(w *watch) int64 {
 	if w.id == 0 {
 		for s.find(s.nextID) >= 0 {
@@ -144,10 +144,11 @@ func (s *watchStream) add(w *watch) int64 {
 	return w.id
 }
 
-// sendEvents sends a response; if the client allows it, in fragments that are smaller than the largest message.
+// sendEvents sends a watch response. If the client allows it, the response is split into fragments below the maximum
+// message size.
 func (s *watchStream) sendEvents(m *pb.WatchResponse, inFragments bool) {
 	if inFragments && s.Heard() {
-		const rest = 64 // the header and the ID take less
+		const rest = 64 // upper bound on the encoded size of the header and watch ID
 		all := m.Events
 		first := 0
 		size := rest
@@ -179,7 +180,7 @@ func (s *watchStream) cancel(p *sim.Proc, id int64) error {
 	return s.tell(p, id, raft.WatchResponse{Canceled: true})
 }
 
-// tell sends a response with the member's header.
+// sendWithHeader fetches the member's current response header and sends the response with it.
 func (s *watchStream) tell(p *sim.Proc, id int64, response raft.WatchResponse) error {
 	state, err := s.member.Do(p, raft.Metadata{}, &raft.WatchStateRequest{})
 	if err == nil {
@@ -189,7 +190,8 @@ func (s *watchStream) tell(p *sim.Proc, id int64, response raft.WatchResponse) e
 	return err
 }
 
-// progress tells the revision that all watches have reached. It is sent as the answer arrives, before any later event.
+// sendProgress reports the revision that all watches have reached. The notification is sent as soon as the member
+// responds, before any later event.
 func (s *watchStream) progress(p *sim.Proc) error {
 	request := &raft.WatchStateRequest{}
 	for _, w := range s.watches {

@@ -20,10 +20,10 @@ import (
 	"ksim/sim/gateway"
 )
 
-// Models how an API server writes objects, lists and errors (apiserver pkg/endpoints/handlers/response.go and
-// responsewriters, v0.36). Leaves out: compression, and the headers of auditing and of priority and fairness.
+// Models how an API server encodes objects, lists and errors (apiserver pkg/endpoints/handlers/response.go and
+// responsewriters, v0.36). Leaves out: compression, audit headers, and API Priority and Fairness headers.
 
-// warn adds warnings to the answer, each once.
+// warn adds warnings to the response, skipping duplicates.
 func (x *exchange) warn(list ...string) {
 	for _, text := range list {
 		if text != "" && !slices.Contains(x.warnings, text) {
@@ -32,12 +32,12 @@ func (x *exchange) warn(list ...string) {
 	}
 }
 
-// begin sends the header of the answer, to which it adds the warnings.
+// writeHeader sends the response header, including any warnings.
 func (x *exchange) begin(status int, header gateway.Header) {
 	header["Cache-Control"] = []string{"no-cache, private"}
 	for _, text := range x.warnings {
 		line, err := utilnet.NewWarningHeader(299, "", strings.Join(strings.Fields(text), " "))
-		if err == nil { // a real server also drops a warning with control characters
+		if err == nil { // a real API server also drops warnings that contain control characters
 			header["Warning"] = append(header["Warning"], line)
 		}
 	}
@@ -45,7 +45,7 @@ func (x *exchange) begin(status int, header gateway.Header) {
 	x.call.Head(status, header)
 }
 
-// send writes a whole answer.
+// send writes a complete response.
 func (x *exchange) send(status int, media string, body []byte) {
 	x.begin(status, gateway.Header{"Content-Type": {media}})
 	x.call.Write(body)
@@ -56,8 +56,8 @@ func failure(code int32, reason metav1.StatusReason, message string) error {
 		Message: message}}
 }
 
-// statusOf returns the Status of an error. Other errors than a server's are those of the simulated TLS handshake: the
-// real one is over by then, so the client is told as by a proxy.
+// statusOf converts an error to a Status. Errors that are not API errors come from the simulated TLS handshake. The
+// real handshake has already completed, so they are reported as a proxy would report them, with code 502.
 func statusOf(err error) *metav1.Status {
 	status := metav1.Status{Code: 502, Message: err.Error()}
 	var said apierrors.APIStatus
@@ -71,10 +71,10 @@ func statusOf(err error) *metav1.Status {
 
 var statusKind = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 
-// fail answers with the Status of an error.
+// writeError responds with the Status for an error.
 func (x *exchange) fail(why error) error {
 	status := statusOf(why)
-	if said := apierrors.APIStatus(nil); !errors.As(why, &said) { // during discovery, client-go shows only plain text
+	if said := apierrors.APIStatus(nil); !errors.As(why, &said) { // during discovery, client-go displays only plain-text errors
 		x.send(int(status.Code), "text/plain; charset=utf-8", []byte(status.Message+"\n"))
 		return nil
 	}
@@ -91,7 +91,7 @@ func (x *exchange) fail(why error) error {
 	return nil
 }
 
-// answer writes what the server has said of a resource.
+// writeResponse encodes and sends the server's response to a resource request.
 func (x *exchange) answer(resp *api.Response) error {
 	if !x.call.Heard() {
 		return nil
@@ -108,7 +108,7 @@ func (x *exchange) encodeResponse(resp *api.Response) ([]byte, error) {
 	switch r := x.request; {
 	case r.Verb == api.List || r.Verb == api.DeleteCollection:
 		return x.encodeList(resp)
-	case resp.Object == nil: // a binding or an eviction
+	case resp.Object == nil: // a binding or an eviction returns no object
 		return x.encode(&metav1.Status{TypeMeta: statusKind, Status: metav1.StatusSuccess, Code: int32(resp.Status)})
 	case r.Verb == api.Delete && resp.Object.GetDeletionTimestamp() == nil && !returnsDeleted(r.Resource):
 		return x.encode(&metav1.Status{TypeMeta: statusKind, Status: metav1.StatusSuccess, Details: &metav1.StatusDetails{
@@ -121,7 +121,7 @@ func (x *exchange) encodeResponse(resp *api.Response) ([]byte, error) {
 	return x.encode(obj)
 }
 
-// returnsDeleted reports whether a deletion answers with the object that is gone, and not with a Status
+// returnsDeleted reports whether deleting the resource returns the deleted object instead of a Status
 // (ReturnDeletedObject in pkg/registry/*/storage, v1.36).
 func returnsDeleted(r *api.Resource) bool {
 	switch r {
@@ -133,7 +133,8 @@ func returnsDeleted(r *api.Resource) bool {
 	return r.GVK.Group == api.ResourceClaims.GVK.Group
 }
 
-// transformed returns one object in the form that the client has asked for, which may be its table.
+// transformObject converts an object to the representation that the client requested: a table, metadata only, or the
+// full object.
 func (x *exchange) transformed(obj api.Object, t *metav1.Table) (runtime.Object, error) {
 	switch x.format.as {
 	case asTable:
@@ -150,7 +151,7 @@ func (x *exchange) metadata(obj api.Object) *metav1.PartialObjectMetadata {
 	return partial
 }
 
-// table completes the server's table, and leaves in each row as much of its object as the client has asked for.
+// table completes the server's table and reduces each row's object to what the includeObject parameter requests.
 func (x *exchange) table(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, error) {
 	t.TypeMeta, t.ListMeta = x.format.meta(asTable), list
 	for i := range t.Rows {
@@ -170,7 +171,7 @@ func (x *exchange) table(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, 
 	return t, nil
 }
 
-// list is a list of any kind.
+// genericList is an API list whose items may be of any kind.
 type list struct {
 	metav1.TypeMeta `json:",inline"`
 	Metadata        metav1.ListMeta  `json:"metadata"`
@@ -199,7 +200,7 @@ func (x *exchange) encodeList(resp *api.Response) ([]byte, error) {
 			return nil, err
 		}
 		if _, untyped := obj.(*unstructured.Unstructured); !untyped && x.format.as == "" {
-			obj.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{}) // the list says it
+			obj.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{}) // the list's kind implies the kind of its items
 		}
 		l.Items[i] = obj
 	}
@@ -209,7 +210,8 @@ func (x *exchange) encodeList(resp *api.Response) ([]byte, error) {
 	return x.encodeText(&l)
 }
 
-// protobuf writes the list as all lists of the API are written: field 1 is the metadata, and field 2 an item.
+// marshalProtobuf encodes the list in the layout shared by all API lists: field 1 is the metadata and field 2 holds the
+// items.
 func (l *list) protobuf() ([]byte, error) {
 	var raw []byte
 	add := func(number byte, m interface{ Marshal() ([]byte, error) }) error {

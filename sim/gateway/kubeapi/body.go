@@ -23,13 +23,13 @@ import (
 	"ksim/sim/api/route"
 )
 
-// Models how an API server reads bodies (apiserver pkg/endpoints/handlers: create.go, update.go, patch.go, delete.go,
-// v0.36). Leaves out: CBOR, and protobuf of kinds and versions that ksim has no Go type for.
+// Models how an API server decodes request bodies (apiserver pkg/endpoints/handlers: create.go, update.go, patch.go,
+// delete.go, v0.36). Leaves out: CBOR, and protobuf for kinds and versions that have no Go type in ksim.
 
-// maxBody is MaxRequestBodyBytes (apiserver pkg/server/config.go, v0.36).
+// maxBodyBytes is the request size limit, MaxRequestBodyBytes (apiserver pkg/server/config.go, v0.36).
 const maxBody = 3 << 20
 
-// readBody completes the request with what its body says.
+// readBody decodes the request body into x.request.
 func (x *exchange) readBody() error {
 	if len(x.call.Body) > maxBody {
 		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxBody))
@@ -56,7 +56,8 @@ func unsupportedMedia(accepted ...string) error {
 		"the body of the request was in an unknown format - accepted media types include: "+strings.Join(accepted, ", "))
 }
 
-// bodyAsJSON returns the body as JSON, and the keys that YAML has twice. Protobuf is read into wire, if there is one.
+// bodyAsJSON converts the body to JSON. duplicateKeys reports duplicate keys in a YAML body. A protobuf body is decoded
+// into wire, and is unsupported if wire is nil.
 func (x *exchange) bodyAsJSON(wire readable) (text []byte, twice, err error) {
 	body := []byte(x.call.Body)
 	switch media := cmp.Or(x.contentType(), mediaJSON); {
@@ -82,7 +83,7 @@ func (x *exchange) bodyAsJSON(wire readable) (text []byte, twice, err error) {
 	return text, twice, nil
 }
 
-// unwrap reads an object, with its kind, from its envelope.
+// decodeEnvelope decodes an object and its kind from a Kubernetes protobuf envelope.
 func unwrap(body []byte, into readable) error {
 	rest, ok := bytes.CutPrefix(body, []byte(protobufMagic))
 	if !ok {
@@ -114,7 +115,7 @@ func (x *exchange) readObject() error {
 		return x.unhandled(err.Error())
 	}
 	if twice != nil {
-		for _, line := range slices.Backward(strings.Split(twice.Error(), "\n")[1:]) { // after a heading
+		for _, line := range slices.Backward(strings.Split(twice.Error(), "\n")[1:]) { // the first line of the error is a heading
 			read.Unknown = slices.Insert(read.Unknown, 0, errors.New(strings.TrimSpace(line)))
 		}
 	}
@@ -133,7 +134,7 @@ func (x *exchange) readObject() error {
 	return nil
 }
 
-// checkKind refuses an object that says it is of another kind or version than the URL.
+// checkKind rejects an object whose kind or apiVersion does not match the URL.
 func (x *exchange) checkKind(text []byte) error {
 	var named metav1.TypeMeta
 	if err := json.Unmarshal(text, &named); err != nil {
@@ -145,7 +146,7 @@ func (x *exchange) checkKind(text []byte) error {
 	case named.Kind != "" && named.Kind != kind.Kind:
 		return apierrors.NewBadRequest(fmt.Sprintf("%s in version %q cannot be handled as a %s: it is another kind",
 			named.Kind, named.GroupVersionKind().Version, kind.Kind))
-	case named.APIVersion != "" && named.APIVersion != version && kind.Kind != "Eviction": // that may be v1beta1, too
+	case named.APIVersion != "" && named.APIVersion != version && kind.Kind != "Eviction": // an Eviction may also be v1beta1
 		return apierrors.NewBadRequest(fmt.Sprintf(
 			"the API version in the data (%s) does not match the expected API version (%s)", named.APIVersion, version))
 	}
@@ -158,7 +159,8 @@ func (x *exchange) unhandled(why string) error {
 		kind.Kind, why))
 }
 
-// checkFields treats unknown and repeated fields as fieldValidation asks, and names the fields that ksim cannot store.
+// checkFields handles unknown and duplicate fields according to fieldValidation, and warns about fields that ksim
+// cannot store.
 func (x *exchange) checkFields(read *api.Decoded) error {
 	var wrong []string
 	for _, problem := range read.Unknown {
@@ -181,7 +183,7 @@ func (x *exchange) checkFields(read *api.Decoded) error {
 	return nil
 }
 
-// readDeleteOptions takes the options from the body, or from the query if there is no body.
+// readDeleteOptions reads the DeleteOptions from the body, or from the query if there is no body.
 func (x *exchange) readDeleteOptions() error {
 	var o metav1.DeleteOptions
 	var wrong error

@@ -27,38 +27,38 @@ const (
 	protobufMagic = "k8s\x00"
 )
 
-// The kinds of meta.k8s.io that a client can ask for instead of the objects themselves.
+// The meta.k8s.io kinds that a client can request in place of the objects themselves.
 const (
 	asTable        = "Table"
 	asMetadata     = "PartialObjectMetadata"
 	asMetadataList = "PartialObjectMetadataList"
 )
 
-// readable is an object that can be read from protobuf.
+// protoDecodable is an object that can be decoded from protobuf.
 type readable interface {
 	runtime.Object
 	Unmarshal([]byte) error
 }
 
-// message is an object that can also be written as protobuf.
+// protoObject is an object that can be both encoded to and decoded from protobuf.
 type message interface {
 	readable
 	Marshal() ([]byte, error)
 }
 
-// format is the form of an answer.
+// responseFormat is one clause of an Accept header: a media type and an optional conversion.
 type format struct {
 	media              string
-	as, group, version string // "": the objects themselves
-	quality            int    // in thousandths
+	as, group, version string // the requested meta.k8s.io kind, if any; empty for the objects themselves
+	quality            int    // the q parameter, in thousandths
 }
 
-// meta names a kind of meta.k8s.io in the version that the client has asked for.
+// typeMeta returns the TypeMeta of a meta.k8s.io kind in the version that the client requested.
 func (f *format) meta(kind string) metav1.TypeMeta {
 	return metav1.TypeMeta{APIVersion: f.group + "/" + f.version, Kind: kind}
 }
 
-// accepted returns what the client accepts, best first.
+// acceptedFormats returns the formats in the Accept header, most preferred first.
 func (x *exchange) accepted() []format {
 	var list []format
 	for clause := range strings.SplitSeq(cmp.Or(strings.Join(x.call.Header["Accept"], ","), "*/*"), ",") {
@@ -74,7 +74,7 @@ func (x *exchange) accepted() []format {
 				f.version = value
 			case "q":
 				whole, fraction, _ := strings.Cut(value, ".")
-				f.quality, _ = strconv.Atoi(whole + (fraction + "000")[:3]) // what is no number comes last
+				f.quality, _ = strconv.Atoi(whole + (fraction + "000")[:3]) // an invalid quality value sorts last
 			}
 		}
 		if f.media == "*/*" || f.media == "application/*" {
@@ -86,7 +86,7 @@ func (x *exchange) accepted() []format {
 	return list
 }
 
-// negotiate chooses the format of the answer about a resource.
+// negotiate selects the response format for a resource request.
 func (x *exchange) negotiate() error {
 	all := x.accepted()
 	i := slices.IndexFunc(all, x.offers)
@@ -115,7 +115,7 @@ func (x *exchange) negotiate() error {
 	return nil
 }
 
-// offers reports whether the server can answer in a format.
+// supportsFormat reports whether the server can respond in format f.
 func (x *exchange) offers(f format) bool {
 	text := f.media == mediaJSON || f.media == mediaYAML
 	switch {
@@ -135,7 +135,7 @@ func notAcceptable(message string) error {
 	return failure(406, metav1.StatusReasonNotAcceptable, message)
 }
 
-// encode writes an object that knows its kind in the answer's media type.
+// encode encodes obj, whose kind must be set, in the response's media type.
 func (x *exchange) encode(obj runtime.Object) ([]byte, error) {
 	if x.format.media != mediaProtobuf {
 		return x.encodeText(obj)
@@ -152,14 +152,14 @@ func (x *exchange) encode(obj runtime.Object) ([]byte, error) {
 	return wrap(metav1.TypeMeta{APIVersion: apiVersion, Kind: kind}, raw)
 }
 
-// wrap puts a protobuf message into the envelope that names its kind.
+// encodeEnvelope wraps a protobuf message in the Kubernetes envelope that identifies its kind.
 func wrap(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
 	envelope := runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: kind.APIVersion, Kind: kind.Kind}, Raw: raw}
 	data, err := envelope.Marshal()
 	return append([]byte(protobufMagic), data...), err
 }
 
-// encodeText writes a value as YAML if the client has asked for that, and otherwise as JSON.
+// encodeText encodes a value as YAML if the client requested it, and otherwise as JSON.
 func (x *exchange) encodeText(value any) ([]byte, error) {
 	if x.format.media == mediaYAML {
 		return yaml.Marshal(value)
@@ -173,7 +173,7 @@ func (x *exchange) encodeText(value any) ([]byte, error) {
 	return text.Bytes(), err
 }
 
-// pretty reports whether JSON is indented: when the client asks for that, or is curl, wget or a browser.
+// wantsPretty reports whether to indent JSON, which happens if the client requests it or is curl, wget or a browser.
 func (x *exchange) pretty() bool {
 	switch {
 	case x.route == nil || x.route.Verb == api.Watch:

@@ -1,14 +1,14 @@
-// Package kubeapi speaks the HTTP of the Kubernetes API for real clients.
+// Package kubeapi serves the Kubernetes HTTP API to real clients.
 //
-// It models the handlers of an API server (apiserver pkg/endpoints, v0.36): it turns a URL, headers and a body into an
-// api.Request, sends that over the client's simulated connection, and writes the answer in the form that the client
-// accepts. It leaves out CBOR and compression. It reads a request before the server has checked who sent it, so a
-// malformed request gets 400 or 404 where a real server would first say 401 or 403.
+// It models the HTTP handlers of an API server (apiserver pkg/endpoints, v0.36). It turns a URL, headers and a body
+// into an api.Request, sends the request over the client's simulated connection, and encodes the response in a format
+// that the client accepts. It leaves out CBOR and compression. Requests are parsed before they are authenticated, so a
+// malformed request gets 400 or 404 where a real server would first return 401 or 403.
 //
-// What always holds: all that it knows of the cluster comes from the API server that answers, never from the true
-// state.
+// Everything the package knows about the cluster comes from the API server that it is connected to, never from the
+// simulator's internal state.
 //
-// Each call is a process. Start reading at exchange.serve.
+// Each call runs in its own process. Start reading at exchange.serve.
 package kubeapi
 
 import (
@@ -32,33 +32,34 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// connection is a client's connection. It leads to one process of an API server for as long as it lasts.
+// connection is a real client's connection. It stays attached to one API server process for its whole lifetime.
 type connection struct {
 	*gateway.Connection
 	registry  *containerd.Registry
 	transport *hardware.Transport
-	release   *api.Release // of that server; nil: it has not answered yet
+	release   *api.Release // the API server's release; nil until its first discovery response
 }
 
-// exchange is one request with its answer.
+// exchange holds the state of one HTTP request and its response.
 type exchange struct {
 	*connection
 	p        *sim.Proc
 	call     *gateway.Call
 	route    *route.Route
-	mapping  *api.Mapping // the resource, in the version of the URL; nil: the path is not that of a resource
-	request  *api.Request // of a resource
-	format   format       // of the answer
-	warnings []string     // for the answer's header
-	begun    bool         // the header is sent
+	mapping  *api.Mapping // the resource in the URL's API version; nil for a non-resource path
+	request  *api.Request // the parsed request; nil for a non-resource path
+	format   format       // the negotiated response format
+	warnings []string     // warnings to send in the response header
+	begun    bool         // the response header has been sent
 }
 
-// Protocol returns the Kubernetes API of a cluster. Its answers warn about images that the cluster does not know.
+// Protocol returns the gateway protocol for the Kubernetes API. Responses include warnings about images that are not in
+// registry.
 func Protocol(registry *containerd.Registry) gateway.Protocol {
 	return func(c *gateway.Connection) gateway.Handler { return newHandler(c, registry) }
 }
 
-// newHandler serves the Kubernetes API on one connection.
+// newHandler returns a handler that serves the Kubernetes API on one connection.
 func newHandler(c *gateway.Connection, registry *containerd.Registry) gateway.Handler {
 	conn := &connection{Connection: c, registry: registry,
 		transport: hardware.NewTransport(c.Process, hardware.TransportConfig{Lost: c.Lost})}
@@ -73,7 +74,7 @@ func newHandler(c *gateway.Connection, registry *containerd.Registry) gateway.Ha
 	}
 }
 
-// serve answers the call. An error that it returns before the answer has begun is sent as a Status.
+// serve handles the call. An error returned before the response header is sent is reported to the client as a Status.
 func (x *exchange) serve() (err error) {
 	if x.route, err = route.Parse(x.call.Method, x.call.URL); err != nil {
 		return err
@@ -121,11 +122,11 @@ func (x *exchange) serve() (err error) {
 	return x.answer(resp)
 }
 
-// resolve finds the resource that the URL names. It asks the server once for its release, and each time for its custom
-// resources, which change.
+// resolve looks up the resource that the URL refers to. The server's release is fetched only once, but custom resources
+// can change and are fetched every time.
 func (x *exchange) resolve() error {
 	if r := x.route; r.GroupResource() == (schema.GroupResource{Resource: "bindings"}) && r.Name == "" {
-		r.Resource, r.Subresource = "pods", "binding" // the body names the pod
+		r.Resource, r.Subresource = "pods", "binding" // the pod's name is in the body
 	}
 	if x.release != nil {
 		if x.mapping = x.route.Mapping(x.release, nil); x.mapping != nil {
@@ -143,8 +144,8 @@ func (x *exchange) resolve() error {
 	return nil
 }
 
-// discover asks the server for its release and its custom resources. If there is a path, the server first checks that
-// the client may get it.
+// discover requests the server's release and custom resources. If path is not empty, the server first authorizes a GET
+// of that path.
 func (x *exchange) discover(path string) (*api.Response, error) {
 	resp, err := x.do(&api.Request{Verb: api.Get, Path: path, Discover: true})
 	if err == nil {
@@ -153,7 +154,8 @@ func (x *exchange) discover(path string) (*api.Response, error) {
 	return resp, err
 }
 
-// identify says who sends a request: the administrator of the machine's kubeconfig, unless the client shows a token.
+// setCredentials sets the identity of a request: the client's bearer token if it sent one, and otherwise the
+// administrator in the machine's kubeconfig.
 func (x *exchange) identify(r *api.Request) error {
 	config, err := controlplane.ReadKubeconfig(x.Process, program.Home+"/.kube/config")
 	if err != nil {
@@ -173,13 +175,13 @@ func (x *exchange) identify(r *api.Request) error {
 	return err
 }
 
-// impersonation returns the user that a client wants to be taken for, nil if there is none.
+// parseImpersonation returns the user that the client wants to impersonate, or nil if there is none.
 func impersonation(header gateway.Header) (*api.Impersonation, error) {
 	as := &api.Impersonation{User: header.Get("Impersonate-User"), Groups: header["Impersonate-Group"],
 		UID: header.Get("Impersonate-Uid"), Extra: map[string][]string{}}
-	for name, values := range header { // any order: fills a map
+	for name, values := range header { // any order: the loop only fills a map
 		if key, ok := strings.CutPrefix(strings.ToLower(name), "impersonate-extra-"); ok {
-			plain, _ := url.PathUnescape(key) // a malformed key is kept as it is
+			plain, _ := url.PathUnescape(key) // a malformed key is kept unchanged
 			as.Extra[cmp.Or(plain, key)] = values
 		}
 	}
@@ -192,7 +194,7 @@ func impersonation(header gateway.Header) (*api.Impersonation, error) {
 	return nil, nil
 }
 
-// do sends a request to the server and waits for the answer, whose warnings it keeps.
+// do sends a request to the API server and waits for the response. It collects the response's warnings.
 func (x *exchange) do(r *api.Request) (*api.Response, error) {
 	if err := x.identify(r); err != nil {
 		return nil, err
@@ -204,7 +206,7 @@ func (x *exchange) do(r *api.Request) (*api.Response, error) {
 		return nil, err
 	}
 	resp, ok := answer.(*api.Response)
-	if !ok || r.Discover && resp.Release == nil && r.Path == "" { // a balancer leads to another program
+	if !ok || r.Discover && resp.Release == nil && r.Path == "" { // a load balancer forwarded the request to something other than an API server
 		return nil, apierrors.NewServiceUnavailable(x.Address + " is not an API server")
 	}
 	x.warn(resp.Warnings...)
@@ -215,7 +217,7 @@ func (x *exchange) do(r *api.Request) (*api.Response, error) {
 	return resp, nil
 }
 
-// noteChange puts a write into the trace, as the cause of all that follows.
+// recordChange emits a trace event for a mutating request and makes it the cause of what follows.
 func (x *exchange) noteChange() {
 	r := x.request
 	if r.Verb == api.Get || r.Verb == api.List || r.DryRun || r.Resource.Review {
@@ -232,7 +234,7 @@ func (x *exchange) noteChange() {
 	x.call.Changes(text)
 }
 
-// warnOfVersion warns of a deprecated version of a kind.
+// warnIfDeprecated adds a warning if the request uses a deprecated API version.
 func (x *exchange) warnOfVersion() {
 	gvk := x.mapping.GVK
 	switch v := x.mapping.Resource.Version; {

@@ -15,11 +15,11 @@ import (
 )
 
 // Models the API server's /metrics (apiserver pkg/storage/etcd3/metrics, component-base metrics/prometheus/version,
-// v0.36): its version, and the number of objects of each resource, under the names of its release. A real server counts
-// about once a minute; these numbers are those of the watch caches now. Leaves out: all other metrics, and resources
-// without a watch cache. The help texts are ksim's.
+// v0.36): the build information and the number of objects per resource, using the metric names of the server's release.
+// A real server counts objects about once a minute; ksim reports the current watch cache sizes. Leaves out: all other
+// metrics, and resources without a watch cache. The help texts are ksim's own.
 
-// mediaMetrics is the text format of Prometheus.
+// mediaMetrics is the media type of the Prometheus text format.
 const mediaMetrics = "text/plain; version=0.0.4; charset=utf-8"
 
 func (x *exchange) serveMetrics() error {
@@ -28,7 +28,7 @@ func (x *exchange) serveMetrics() error {
 		return err
 	}
 	var v version.Info
-	if resp.Stored == nil || json.Unmarshal([]byte(resp.Body), &v) != nil { // a balancer leads to another program
+	if resp.Stored == nil || json.Unmarshal([]byte(resp.Body), &v) != nil { // a load balancer forwarded the request to something other than an API server
 		return route.NotFound()
 	}
 	var text bytes.Buffer
@@ -47,7 +47,7 @@ func (x *exchange) serveMetrics() error {
 			return fmt.Sprintf("group=%q,resource=%q", group, plural)
 		})
 	}
-	if minor >= 21 && minor < 37 { // a stable metric is hidden three releases after it was deprecated
+	if minor >= 21 && minor < 37 { // a stable metric is hidden three releases after its deprecation
 		count("apiserver_storage_objects", joined)
 	}
 	if minor < 23 {

@@ -12,7 +12,7 @@ import (
 	"ksim/sim/gateway/kubeapi/openapi"
 )
 
-// servePath answers a path that is not that of a resource: health, the version, discovery, OpenAPI, metrics.
+// servePath serves non-resource paths: health, version, discovery, OpenAPI and metrics.
 func (x *exchange) servePath() error {
 	if x.route.Method != "GET" && x.route.Method != "HEAD" {
 		if x.route.Resource != "" {
@@ -36,7 +36,7 @@ func (x *exchange) servePath() error {
 	return x.passOn(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
 }
 
-// serveMetricsTable answers kubectl get podmetrics, and nodemetrics.
+// serveMetricsTable serves the tables for kubectl get podmetrics and kubectl get nodemetrics.
 func (x *exchange) serveMetricsTable(q metrics.Query) error {
 	t, err := q.Table(x.do)
 	if err != nil {
@@ -54,7 +54,7 @@ func (x *exchange) serveMetricsTable(q metrics.Query) error {
 	return err
 }
 
-// passOn sends a request whose answer is a text, and writes that.
+// forwardText sends a request whose response is text and relays that text to the client.
 func (x *exchange) passOn(r *api.Request) error {
 	resp, err := x.do(r)
 	if err != nil {
@@ -73,10 +73,10 @@ func (x *exchange) passOn(r *api.Request) error {
 	return nil
 }
 
-// mediaOpenAPIProtobuf is version 2 of OpenAPI as protobuf. Clients also write it with @ before v1.0.
+// mediaOpenAPIProtobuf is the media type of OpenAPI v2 as protobuf. Clients also spell it with @ before v1.0.
 const mediaOpenAPIProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 
-// serveOpenAPI answers with a document of what the server serves.
+// serveOpenAPI responds with an OpenAPI document for the resources that the server serves.
 func (x *exchange) serveOpenAPI(path string) error {
 	served, err := x.discover(path)
 	if err != nil || !x.call.Heard() {

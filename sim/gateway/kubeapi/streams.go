@@ -6,13 +6,13 @@ import (
 	"ksim/sim/hardware"
 )
 
-// serveStream answers the subresources log, exec, attach and portforward of a pod.
+// serveStream serves the log, exec, attach and portforward subresources of a pod.
 func (x *exchange) serveStream() error {
 	r := x.request
 	if err := x.identify(r); err != nil {
 		return err
 	}
-	if r.Subresource == "exec" || r.Subresource == "attach" { // what is typed there may change anything
+	if r.Subresource == "exec" || r.Subresource == "attach" { // commands typed into the session may modify anything
 		x.call.Changes(r.Subresource + " " + api.ResourceEventName(r.Resource, r.Namespace, r.Name))
 	}
 	stream := &streams.Stream{Proc: x.p, Call: x.call, Pod: r.Name, Query: x.route.Query, Begin: x.begin,

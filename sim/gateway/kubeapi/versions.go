@@ -17,11 +17,13 @@ import (
 	"ksim/sim/api/discovery"
 )
 
-// Models requests in a version that is served but not stored (apiserver pkg/endpoints/installer.go,
-// apiextensions-apiserver pkg/apiserver/conversion/nop_converter.go, v0.36). Leaves out: conversion webhooks, protobuf
-// of beta versions, and the Scale of beta versions, which is shown as that of autoscaling/v1.
+// Models requests for an API version that is served but is not the storage version (apiserver
+// pkg/endpoints/installer.go, apiextensions-apiserver pkg/apiserver/conversion/nop_converter.go, v0.36). Leaves out:
+// conversion webhooks, protobuf for beta versions, and the Scale types of beta versions, for which autoscaling/v1 is
+// returned.
 
-// inGroup returns an error about an object with the URL's group in place of the stored version's.
+// withRequestGroup rewrites an error about an object to name the URL's API group instead of the storage version's
+// group.
 func (x *exchange) inGroup(err error) error {
 	said, ok := errors.AsType[*apierrors.StatusError](err)
 	if !ok || x.request == nil || x.request.View == nil || said.ErrStatus.Details == nil {
@@ -37,7 +39,8 @@ func (x *exchange) inGroup(err error) error {
 	return &apierrors.StatusError{ErrStatus: *status}
 }
 
-// special returns an empty object of a subresource that has a kind of its own, with that kind; nil for all others.
+// subresourceObject returns an empty object and its kind if the subresource has its own kind. Otherwise it returns nil
+// and the resource's kind.
 func (x *exchange) special() (api.Object, schema.GroupVersionKind) {
 	if obj, gvk := discovery.OwnKind(x.route.Subresource); obj != nil {
 		return obj, gvk
@@ -45,13 +48,14 @@ func (x *exchange) special() (api.Object, schema.GroupVersionKind) {
 	return nil, x.mapping.GVK
 }
 
-// kind is the kind of the objects at the URL.
+// kind returns the kind of the objects at the request's URL.
 func (x *exchange) kind() schema.GroupVersionKind {
 	_, gvk := x.special()
 	return gvk
 }
 
-// wireType returns an empty object of the URL's kind and version that can be read from protobuf; nil: there is none.
+// newProtoObject returns an empty protobuf-capable object of the URL's kind and version, or nil if there is no such
+// type.
 func (x *exchange) wireType() message {
 	obj, _ := x.special()
 	switch gvk, res := x.mapping.GVK, x.mapping.Resource; {
@@ -65,10 +69,10 @@ func (x *exchange) wireType() message {
 	return m
 }
 
-// shown returns a stored object in the version of the URL, with its kind. The caller may change the first level of the
-// result. If wireType is not nil, the result has that type.
+// toRequestVersion converts a stored object to the URL's API version and sets its kind. The caller may modify the
+// result's top-level fields. If newProtoObject returns an object, the result has the same type.
 func (x *exchange) shown(obj api.Object) (api.Object, error) {
-	if x.mapping == nil { // another server has made it
+	if x.mapping == nil { // the object comes from an aggregated API server
 		return obj, nil
 	}
 	switch u, untyped := x.mapping.Resource.InVersion(obj).(*unstructured.Unstructured); {
@@ -85,7 +89,7 @@ func (x *exchange) shown(obj api.Object) (api.Object, error) {
 	return obj, nil
 }
 
-// stored reads a JSON object that is written in the version of the URL, and returns it in the stored version.
+// decodeToStorageVersion decodes a JSON object in the URL's API version and converts it to the storage version.
 func (x *exchange) stored(text []byte) (*api.Decoded, error) {
 	if obj, _ := x.special(); obj != nil {
 		unknown, err := kjson.UnmarshalStrict(text, obj)
@@ -108,11 +112,11 @@ func (x *exchange) stored(text []byte) (*api.Decoded, error) {
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(text, &raw); err != nil {
 			return nil, err
 		}
-		if raw != nil { // the URL says what the body leaves out
+		if raw != nil { // take apiVersion and kind from the URL, since the body may omit them
 			raw["apiVersion"], raw["kind"] = x.mapping.GVK.ToAPIVersionAndKind()
 			x.mapping.Convert(raw)
 		}
-		text, _ = json.Marshal(raw) // cannot fail: it was JSON
+		text, _ = json.Marshal(raw) // cannot fail: raw was decoded from JSON
 	}
 	return x.mapping.Decode(text)
 }

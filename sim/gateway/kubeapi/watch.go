@@ -13,18 +13,18 @@ import (
 	"ksim/sim/gateway/kubeapi/streams"
 )
 
-// Models how an API server writes a watch (apiserver pkg/endpoints/handlers/watch.go, v0.36). Leaves out: the end of a
-// watch whose client reads too slowly.
+// Models how an API server streams watch events (apiserver pkg/endpoints/handlers/watch.go, v0.36). Leaves out:
+// terminating a watch whose client reads too slowly.
 
-// watch is a watch that is being written.
+// watch streams the events of one watch request to the client.
 type watch struct {
 	*exchange
-	feed   *streams.Feed // nil: the client uses no WebSocket
+	feed   *streams.Feed // nil unless the client uses a WebSocket
 	ended  *sim.Future[struct{}]
-	headed bool // a table with its columns has been sent
+	headed bool // a table with column definitions has already been sent
 }
 
-// serveWatch writes events until the server ends the watch.
+// serveWatch streams events until the server ends the watch.
 func (x *exchange) serveWatch() error {
 	if x.format.media == mediaYAML {
 		x.format.media = mediaJSON
@@ -67,7 +67,7 @@ func (w *watch) receive(message any) {
 		}
 		data, err := w.frame(m)
 		if err != nil {
-			data, _ = w.frame(&api.WatchEvent{Type: api.Error, Err: err}) // cannot fail: it is a Status
+			data, _ = w.frame(&api.WatchEvent{Type: api.Error, Err: err}) // cannot fail: the event holds a Status
 		}
 		switch text := w.format.media != mediaProtobuf; {
 		case w.feed != nil:
@@ -80,7 +80,7 @@ func (w *watch) receive(message any) {
 	}
 }
 
-// waitsFor says whether the client waits for a change of one object, or only listens.
+// waitKind returns whether the client is waiting for a single object to change or is only listening.
 func (w *watch) waitsFor() gateway.Wait {
 	one := w.request.Name != ""
 	if selector := w.request.FieldSelector; !one && selector != nil {
@@ -92,7 +92,7 @@ func (w *watch) waitsFor() gateway.Wait {
 	return gateway.ForNothing
 }
 
-// frame returns the bytes of one event: a line of JSON, or a protobuf message.
+// encodeEvent encodes one watch event as a line of JSON or a protobuf message.
 func (w *watch) frame(e *api.WatchEvent) ([]byte, error) {
 	obj, err := w.content(e)
 	if err != nil {
@@ -114,7 +114,7 @@ func (w *watch) content(e *api.WatchEvent) (runtime.Object, error) {
 		return statusOf(e.Err), nil
 	}
 	if t := e.Table; t != nil {
-		if e.Type == api.Bookmark { // its row has the metadata, and empty cells
+		if e.Type == api.Bookmark { // a bookmark's row has metadata and empty cells
 			t.Rows = []metav1.TableRow{{Cells: slices.Repeat([]any{""}, len(t.ColumnDefinitions)),
 				Object: runtime.RawExtension{Object: e.Object}}}
 		}

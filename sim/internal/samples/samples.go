@@ -1,10 +1,10 @@
-// Package samples compares what simulations came to with what was recorded, as distributions: the Kolmogorov-Smirnov
-// tests. Tests use it; nothing in a simulation does.
+// Package samples compares the distributions of simulated and recorded measurements using Kolmogorov-Smirnov tests. It
+// is used only by tests.
 //
-// It leaves out exact probabilities for tiny samples: the asymptotic law with Stephens' correction, good from an
-// effective size of four on, must do.
+// It does not compute exact probabilities for tiny samples. It uses the asymptotic distribution with Stephens'
+// correction, which is accurate for effective sizes of four or more.
 //
-// Start reading at Same.
+// Start reading at TwoSampleKS.
 package samples
 
 import (
@@ -13,12 +13,12 @@ import (
 	"sort"
 )
 
-// Sample is what was measured, in any order.
-type Sample []float64 // float: of tests alone
+// Sample is an unordered set of measurements.
+type Sample []float64 // float: used only by tests, never in a simulation
 
-// Same returns the probability that two samples of one distribution differ as much as these do (two-sample
-// Kolmogorov-Smirnov test): small ones say that they are of different distributions.
-func Same(a, b Sample) float64 { // float: of tests alone
+// TwoSampleKS returns the p-value of the two-sample Kolmogorov-Smirnov test: the probability that two samples from the
+// same distribution differ at least as much as a and b. A small value suggests different distributions.
+func Same(a, b Sample) float64 { // float: used only by tests, never in a simulation
 	a, b = a.sorted(), b.sorted()
 	distance := 0.0
 	for _, x := range append(slices.Clone(a), b...) {
@@ -28,8 +28,9 @@ func Same(a, b Sample) float64 { // float: of tests alone
 	return probability(distance, 1/(1/measure(n)+1/measure(m)))
 }
 
-// Follows is Same for a sample and a distribution that is known: cdf gives the share that is at most x.
-func Follows(a Sample, cdf func(x float64) float64) float64 { // float: of tests alone
+// OneSampleKS is like TwoSampleKS but compares a sample with a known distribution, given by its cumulative distribution
+// function.
+func Follows(a Sample, cdf func(x float64) float64) float64 { // float: used only by tests, never in a simulation
 	a = a.sorted()
 	distance := 0.0
 	for i, x := range a {
@@ -39,8 +40,8 @@ func Follows(a Sample, cdf func(x float64) float64) float64 { // float: of tests
 	return probability(distance, measure(len(a)))
 }
 
-// Quantile returns what q of the sample (0 to 1) are at most.
-func (s Sample) Quantile(q float64) float64 { // float: of tests alone
+// Quantile returns the q-quantile of the sample, for q between 0 and 1.
+func (s Sample) Quantile(q float64) float64 { // float: used only by tests, never in a simulation
 	return s.sorted()[int(q*measure(len(s)-1)+0.5)]
 }
 
@@ -50,18 +51,19 @@ func (s Sample) sorted() Sample {
 	return s
 }
 
-// below returns the share of a sorted sample that is at most x.
-func (s Sample) below(x float64) float64 { // float: of tests alone
+// cdf returns the fraction of a sorted sample that is at most x.
+func (s Sample) below(x float64) float64 { // float: used only by tests, never in a simulation
 	return measure(sort.Search(len(s), func(i int) bool { return s[i] > x })) / measure(len(s))
 }
 
-func measure(n int) float64 { return float64(n) } // float: of tests alone
+func measure(n int) float64 { return float64(n) } // float: used only by tests, never in a simulation
 
-// probability is Kolmogorov's distribution at a distance, for samples of that effective size (Stephens 1970).
-func probability(distance, size float64) float64 { // float: of tests alone
+// pValue returns the tail probability of the Kolmogorov distribution for a distance and an effective sample size
+// (Stephens 1970).
+func probability(distance, size float64) float64 { // float: used only by tests, never in a simulation
 	root := math.Sqrt(size)
 	lambda := (root + 0.12 + 0.11/root) * distance
-	if lambda < 0.2 { // the series does not converge, and the sum is 1 to ten digits
+	if lambda < 0.2 { // the series converges too slowly here, and the result is 1 to ten digits
 		return 1
 	}
 	sum, sign := 0.0, 2.0

@@ -15,7 +15,7 @@ func uniform(seed uint64, n int, low, high float64) (s Sample) {
 	return s
 }
 
-// One in twenty pairs of samples of one distribution differ with p below 0.05: that is what p means.
+// By the definition of a p-value, one in twenty pairs of samples from the same distribution has p below 0.05.
 func TestOneInTwentyPairsOfOneDistributionDiffer(t *testing.T) {
 	const runs = 2000
 	pairs, laws := 0, 0

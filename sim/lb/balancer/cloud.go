@@ -7,25 +7,26 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the network load balancers of AWS, Azure and Google Cloud (their documentation of health checks and of
-// troubleshooting; the defaults of AWS are those of 2022). They are no proxies: the network sends the packets of a
-// connection to one target, so a connection to a dead target hangs and is not tried elsewhere. Leaves out: failures of
-// the balancer, its nodes in each zone, idle time-outs, deregistration, the passive checks of AWS, and that Azure takes
-// a target out at the first bad HTTP status. AWS resets a connection at its next packet, ksim at once.
+// Models the network load balancers of AWS, Azure and Google Cloud (their health check and troubleshooting
+// documentation; AWS defaults as of 2022). They are not proxies: the network sends a connection's packets to one
+// target, so a connection to a dead target hangs and is not retried elsewhere. Leaves out: failures of the load
+// balancer itself, its per-zone nodes, idle timeouts, deregistration, AWS's passive health checks, and Azure's removal
+// of a target after the first bad HTTP status. AWS resets a connection on its next packet; ksim does so immediately.
 
-// Cloud is a cloud's load balancer.
+// Cloud describes a cloud provider's network load balancer.
 type Cloud struct {
 	Config
 	IP        string
-	FailsOpen bool // if no target is healthy, all get connections
-	Resets    bool // it resets the connections to a target that becomes unhealthy
-	// These say what happens when a target calls the balancer. With neither, it is treated as any other client.
-	HairpinFails  bool // no answer, if the connection comes back to itself
-	HairpinItself bool // its own server, healthy or not
+	FailsOpen bool // if no target is healthy, all targets receive connections
+	Resets    bool // connections to a target are reset when it becomes unhealthy
+	// The Hairpin fields determine what happens when a target connects to the load balancer. If neither is set, it is
+	// treated like any other client.
+	HairpinFails  bool // the connection hangs if it is routed back to the same target
+	HairpinItself bool // the connection always goes to the same target, healthy or not
 }
 
-// Start has the network steer the connections to the balancer's address. The process is the cloud's own. All targets
-// count as healthy, and the checks begin when the returned function is called.
+// Start makes the network steer connections to the load balancer's address. p represents the cloud provider. All
+// targets start out healthy, and health checks begin when the returned function is called.
 func (c *Cloud) Start(p *hardware.Process) (check func()) {
 	dc, random := p.Machine().Datacenter(), p.Kernel().Rand("cloud balancer")
 	b := newBalancer(p, &c.Config, policy{punctual: true, failsOpen: c.FailsOpen})
@@ -45,8 +46,8 @@ func (c *Cloud) Start(p *hardware.Process) (check func()) {
 	}
 }
 
-// steer chooses the target of a connection. Clouds do that by a hash of its addresses and ports, which is as good as
-// chance.
+// steer selects the target for a connection. Cloud providers hash the addresses and ports, which is modeled as a random
+// choice.
 func (c *Cloud) steer(b *balancer, from *hardware.Machine, random *sim.Stream) (*hardware.Machine, sim.EventID) {
 	if c.HairpinItself && slices.ContainsFunc(b.servers, func(s *server) bool { return s.machine() == from }) {
 		return from, 0

@@ -7,30 +7,30 @@ import (
 	"time"
 )
 
-// Config is what haproxy.cfg says. The other balancers are described in the same terms.
+// Config holds the settings of haproxy.cfg. The other load balancers are described with the same fields.
 type Config struct {
 	Port           int
-	Local          bool // it listens at 127.0.0.1 only
-	LeastConn      bool // a new connection goes to the server that has the fewest, not to the next one
+	Local          bool // listen only on 127.0.0.1
+	LeastConn      bool // pick the server with the fewest connections instead of using round robin
 	ConnectTimeout time.Duration
-	IdleTimeout    time.Duration // of client and server side
+	IdleTimeout    time.Duration // applies to both the client and the server side
 	CheckTimeout   time.Duration
 	Retries        int
 	Redispatch     bool
-	CheckPath      string        // "": a plain TCP check
-	Inter          time.Duration // 0: there are no checks
+	CheckPath      string        // HTTP health check path; "" for a plain TCP check
+	Inter          time.Duration // health check interval; 0 disables checks
 	Fall, Rise     int
 	Servers        []ServerConfig
 }
 
-// ServerConfig is one server line.
+// ServerConfig is one server line of the configuration.
 type ServerConfig struct {
 	Name, Address string
-	FailTimeout   time.Duration // nginx's fail_timeout; 0: its default
+	FailTimeout   time.Duration // nginx's fail_timeout; 0 selects nginx's default
 }
 
-// Text writes the configuration as the file of a kubeadm cluster's load balancer
-// (kubernetes/kubeadm docs/ha-considerations.md).
+// Text renders the configuration as the haproxy.cfg of a kubeadm cluster's load balancer (kubernetes/kubeadm
+// docs/ha-considerations.md).
 func (c *Config) Text() string {
 	var b strings.Builder
 	bind, balance := "*", "roundrobin"
@@ -58,7 +58,7 @@ func (c *Config) Text() string {
 	return b.String()
 }
 
-// short writes a duration as haproxy does: 2s, 1h, 500ms.
+// formatDuration formats a duration in HAProxy's syntax, such as 2s, 1h or 500ms.
 func short(d time.Duration) string {
 	switch {
 	case d >= time.Hour && d%time.Hour == 0:
@@ -70,7 +70,7 @@ func short(d time.Duration) string {
 	}
 }
 
-// Parse reads haproxy.cfg. Defaults are haproxy's: retries 3, inter 2s, fall 3, rise 2.
+// Parse parses haproxy.cfg. It applies HAProxy's defaults: retries 3, inter 2s, fall 3, rise 2.
 func Parse(text string) (*Config, error) {
 	c := &Config{Retries: 3, Inter: 2 * time.Second, Fall: 3, Rise: 2}
 	for i, line := range strings.Split(text, "\n") {
@@ -148,14 +148,14 @@ func (c *Config) line(words []string) (err error) {
 
 const loopback = "127.0.0.1"
 
-// bind sets where to listen: at PORT or ADDRESS:PORT.
+// parseBind sets the listen address from PORT or ADDRESS:PORT.
 func (c *Config) bind(address string) (err error) {
 	c.Local = strings.HasPrefix(address, loopback+":")
 	c.Port, err = strconv.Atoi(address[strings.LastIndex(address, ":")+1:])
 	return err
 }
 
-// duration parses haproxy's times; a bare number is milliseconds.
+// parseDuration parses an HAProxy time value. A number without a unit means milliseconds.
 func duration(text string) (time.Duration, error) {
 	if n, err := strconv.Atoi(text); err == nil {
 		return time.Duration(n) * time.Millisecond, nil

@@ -1,15 +1,15 @@
-// Package balancer models the load balancers in front of the API servers: haproxy, nginx, that of k3s, and those of
-// clouds. They share a list of servers with health checks (servers.go) and differ by a policy. All but the clouds' are
-// the same TCP proxy (session.go).
+// Package balancer models the load balancers in front of the API servers: HAProxy, nginx, the k3s agent's load
+// balancer, and cloud load balancers. They share a server list with health checks (servers.go) and differ in their
+// policy. All except the cloud load balancers use the same TCP proxy (session.go).
 //
 // Models HAProxy 2.6 (configuration manual: mode tcp, balance roundrobin and leastconn, option httpchk, option
 // redispatch, retries, timeout connect/client/server/check, default-server inter fall rise). Leaves out: HTTP mode,
-// ACLs, weights, slow start, queues, stick tables, statistics.
+// ACLs, weights, slow start, queues, stick tables and statistics.
 //
-// What always holds: a connection stays on the server that was chosen for it until it ends. A server that is DOWN gets
-// no new connections and loses none, unless the policy says otherwise.
+// A connection stays with its chosen server until it ends. A server that is DOWN gets no new connections but keeps its
+// existing ones, unless the policy says otherwise.
 //
-// It is driven by callbacks in its process's scope.
+// A load balancer is driven by callbacks in its process's scope.
 //
 // Start reading at HAProxy, then policy.
 package balancer

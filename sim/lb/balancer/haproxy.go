@@ -7,11 +7,11 @@ import (
 	"ksim/sim/hardware"
 )
 
-// HAProxyPath is the file that the service's command line names.
+// HAProxyPath is the configuration file named on the HAProxy service's command line.
 const HAProxyPath = "/etc/haproxy/haproxy.cfg"
 
-// HAProxy runs haproxy -f FILE: it listens, checks its servers and joins connections. Exit status 1: a bad
-// configuration or a port in use.
+// HAProxy runs haproxy -f FILE. It listens, health-checks its servers and proxies connections. It exits with status 1
+// if the configuration is invalid or the port is in use.
 func HAProxy(p *hardware.Process, argv []string) {
 	path := HAProxyPath
 	for i := 0; i+1 < len(argv); i++ {

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// site is a balancer before two servers that answer each request with their own name.
+// fixture is a load balancer in front of two servers that respond to each request with their own name.
 type site struct {
 	k        *sim.Kernel
 	dc       *hardware.Datacenter
@@ -19,7 +19,7 @@ type site struct {
 	client   *hardware.Process
 	balancer *hardware.Process
 	healthy  [2]bool
-	checked  string // how the first server answers its checks, one after the other: + or -
+	checked  string // the first server's upcoming health check results: + passes and - fails
 }
 
 func newSite(t *testing.T) *site {
@@ -64,7 +64,7 @@ func (s *site) startServer(i int) {
 
 func (s *site) until(t *testing.T, at time.Duration) { require.NoError(t, s.k.RunUntil(sim.Time(at))) }
 
-// answer is what one request on a new connection came to, and how long it took.
+// requestResult is the result of one request and how long it took.
 type answer struct {
 	from string
 	err  error
@@ -89,7 +89,7 @@ func ask(k *sim.Kernel, t *hardware.Transport) *answer {
 	return a
 }
 
-// states returns the text of the balancer's changes of mind so far.
+// transitions returns HAProxy's server up and down events so far, as text.
 func (s *site) states() []string {
 	var all []string
 	for _, e := range s.k.Trace().Events() {
@@ -110,7 +110,7 @@ func TestNginxReadsItsFileAndNamesWhatItDoesNotModel(t *testing.T) {
 	require.EqualError(t, err, `ksim does not model the parameters of "server a:1 backup" in /etc/nginx/nginx.conf:2`)
 }
 
-// local replaces haproxy by a proxy that serves its own machine, and moves the client there.
+// useLocalProxy replaces HAProxy with a node-local proxy and moves the client to that machine.
 func (s *site) local(t *testing.T, main func(*hardware.Process, []string), path string, text func(*Config) string) {
 	s.balancer.Exit(0, "replaced")
 	m := s.dc.Machine("lb-1")
@@ -178,18 +178,18 @@ func TestNewConnectionsGoRoundRobin(t *testing.T) {
 	require.Equal(t, []string{"cp-1", "cp-2", "cp-1", "cp-2"}, got)
 }
 
-// Only three failed checks in a row take a server out, and only two good ones in a row bring it back.
+// It takes three consecutive failed checks to mark a server down, and two consecutive successes to mark it up.
 func TestChecksCountInARow(t *testing.T) {
 	s := newSite(t)
 	s.checked = "--+--+" + "---" + "+-+-" + "++"
-	left := map[string]int{} // checks, when the balancer changed its mind
+	left := map[string]int{} // number of check results remaining at each transition
 	s.k.Observe(func(e sim.Event) {
 		if e.Component == "haproxy" {
 			left[e.Reason] = len(s.checked)
 		}
 	})
 	for at := 2; s.checked != ""; at++ {
-		s.servers[0].Stir() // or a server that is well is not checked any more
+		s.servers[0].Stir() // otherwise checks of a healthy server would be skipped
 		s.until(t, time.Duration(at)*time.Second)
 	}
 	s.until(t, 2*time.Minute)
@@ -227,8 +227,8 @@ func TestRefusedConnectionIsSentOnAtOnceAndASilentOneAfterTheConnectTimeout(t *t
 	require.InDelta(t, 5.0, silent.took.Seconds(), 0.05)
 }
 
-// truth/ha: DOWN after 4.1 to 5.3 s when refused, 11.4 to 11.7 s in silence; the checks' phase against the fault
-// differs.
+// In the recordings in truth/ha, a server is DOWN after 4.1 to 5.3 s if it refuses connections, and after 11.4 to 11.7
+// s if it does not respond. The exact time depends on when the fault occurs relative to the checks.
 func TestServerIsDownAfterThreeFailedChecksAndUpAfterTwoGoodOnes(t *testing.T) {
 	s := newSite(t)
 	s.until(t, 10*time.Second)
@@ -251,7 +251,7 @@ func TestServerIsDownAfterThreeFailedChecksAndUpAfterTwoGoodOnes(t *testing.T) {
 	require.True(t, silent >= 10*time.Second && silent <= 12100*time.Millisecond, "DOWN after %s", silent)
 }
 
-// A balancer whose checks are left out while nothing happens finds a dead server when one that makes them all does.
+// A load balancer that skips its checks while idle detects a dead server at the same time as one that runs every check.
 func TestChecksThatAreLeftOutKeepTheirRhythm(t *testing.T) {
 	down := func(at time.Duration, stirred bool, fail func(s *site)) (after time.Duration, steps uint64) {
 		s := newSite(t)

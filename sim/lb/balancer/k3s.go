@@ -10,30 +10,30 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the load balancer in the agents of k3s and RKE2 (k3s pkg/agent/loadbalancer and pkg/agent/tunnel, v1.31). All
-// connections go to one server until a dial fails. The agent keeps a tunnel to each server; when a tunnel breaks, it
-// closes the connections to that server. Leaves out: learning the servers from the Endpoints of the Service kubernetes,
-// and the second that the agent may take to look at a tunnel; in k3s the kubelet is part of the same process.
+// Models the load balancer in the k3s and RKE2 agents (k3s pkg/agent/loadbalancer and pkg/agent/tunnel, v1.31). All
+// connections go to one server until a dial fails. The agent keeps a tunnel to each server and closes the connections
+// to a server when its tunnel breaks. Leaves out: discovering servers from the Endpoints of the kubernetes Service, the
+// delay of up to a second before the agent checks a tunnel, and the fact that the k3s kubelet runs in the same process.
 
-// K3sPath is the file in which the agent keeps its servers.
+// K3sPath is the file in which the k3s agent stores its server list.
 const K3sPath = "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json"
 
 const (
-	k3sDial    = 10 * time.Second // defaultDialer
-	k3sRedial  = 3 * time.Second  // endpointDebounceDelay
+	k3sDial    = 10 * time.Second // k3s's defaultDialer timeout
+	k3sRedial  = 3 * time.Second  // k3s's endpointDebounceDelay
 	tunnelPing = 5 * time.Second  // remotedialer's PingWriteInterval
-	tunnelWait = time.Minute      // and its PingWaitDuration
+	tunnelWait = time.Minute      // remotedialer's PingWaitDuration
 )
 
 type k3sFile struct{ ServerAddresses []string }
 
-// K3sText writes the servers as the agent does.
+// K3sText renders the server list in the k3s agent's file format.
 func (c *Config) K3sText() string {
 	var file k3sFile
 	for _, s := range c.Servers {
 		file.ServerAddresses = append(file.ServerAddresses, s.Address)
 	}
-	text, _ := json.MarshalIndent(file, "", "  ") // cannot fail: strings
+	text, _ := json.MarshalIndent(file, "", "  ") // cannot fail: the value contains only strings
 	return string(text) + "\n"
 }
 
@@ -49,7 +49,7 @@ func parseK3s(text []byte) (*Config, error) {
 	return c, nil
 }
 
-// K3s runs the agent's load balancer. Exit status 1: a bad file or a port in use.
+// K3s runs the k3s agent's load balancer. It exits with status 1 if the file is invalid or the port is in use.
 func K3s(p *hardware.Process, _ []string) {
 	b, err := startLocal(p, K3sPath, parseK3s, policy{sticky: true, failsOpen: true, how: "TunnelBroken",
 		onDown: func(s *server) { p.ResetTo(s.machine()) }})
@@ -64,8 +64,8 @@ func K3s(p *hardware.Process, _ []string) {
 	}
 }
 
-// tunnel connects to the server, and again whenever that fails or the connection is lost. The server is up while there
-// is a connection.
+// maintainTunnel connects to the server and reconnects whenever the dial fails or the connection is lost. The server
+// counts as up while the tunnel is connected.
 func (s *server) tunnel() {
 	ended := false
 	broken := func(err error) {

@@ -9,18 +9,18 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models nginx as the TCP proxy that kubespray puts on each worker (ngx_stream_upstream_module and
-// ngx_stream_proxy_module, nginx 1.27; kubespray's nginx.conf.j2, v2.28). It has no health checks: a server is skipped
-// for its fail_timeout after a connection to it has failed. Leaves out: other parameters of servers, HTTP, several
-// worker processes; kubespray runs it as a static pod, ksim as a service.
+// Models nginx as the TCP proxy that kubespray installs on each worker (ngx_stream_upstream_module and
+// ngx_stream_proxy_module, nginx 1.27; kubespray's nginx.conf.j2, v2.28). It has no health checks: after a failed
+// connection, a server is skipped for its fail_timeout. Leaves out: other server parameters, HTTP, and multiple worker
+// processes. kubespray runs nginx as a static pod; ksim runs it as a service.
 
 // NginxPath is nginx's configuration file.
 const NginxPath = "/etc/nginx/nginx.conf"
 
-// DefaultFailTimeout is nginx's default of fail_timeout; max_fails is 1.
+// DefaultFailTimeout is nginx's default for fail_timeout. max_fails is always 1.
 const DefaultFailTimeout = 10 * time.Second
 
-// NginxText writes the configuration as nginx.conf.
+// NginxText renders the configuration as nginx.conf.
 func (c *Config) NginxText() string {
 	var b strings.Builder
 	b.WriteString("events {}\n\nstream {\n  upstream kube_apiserver {\n    least_conn;\n")
@@ -36,7 +36,7 @@ func (c *Config) NginxText() string {
 	return b.String()
 }
 
-// parseNginx reads nginx.conf, which must have one directive on a line. The defaults are nginx's.
+// parseNginx parses nginx.conf, which must have one directive per line. It applies nginx's defaults.
 func parseNginx(text []byte) (*Config, error) {
 	c := &Config{ConnectTimeout: time.Minute, IdleTimeout: 10 * time.Minute}
 	for i, line := range strings.Split(string(text), "\n") {
@@ -65,7 +65,7 @@ func (c *Config) directive(line string) (err error) {
 		return fmt.Errorf("ksim does not model the parameters of %q", line)
 	}
 	if name != "listen" && strings.Trim(value, "0123456789") == "" {
-		value += "s" // a bare number is seconds
+		value += "s" // a number without a unit means seconds
 	}
 	switch name {
 	case "least_conn":
@@ -78,17 +78,17 @@ func (c *Config) directive(line string) (err error) {
 		c.IdleTimeout, err = duration(value)
 	case "proxy_connect_timeout":
 		c.ConnectTimeout, err = duration(value)
-	case "proxy_pass": // there is only one upstream
+	case "proxy_pass": // ignored, since there is only one upstream
 	default:
 		err = fmt.Errorf("ksim does not model the directive %q", name)
 	}
 	return err
 }
 
-// serverWithTimeout adds a server that has the parameter fail_timeout.
+// addServerWithFailTimeout adds an upstream server that has a fail_timeout parameter.
 func (c *Config) serverWithTimeout(address, timeout string) error {
 	if strings.Trim(timeout, "0123456789") == "" {
-		timeout += "s" // a bare number is seconds
+		timeout += "s" // a number without a unit means seconds
 	}
 	d, err := duration(timeout)
 	if err != nil {
@@ -101,7 +101,7 @@ func (c *Config) serverWithTimeout(address, timeout string) error {
 	return nil
 }
 
-// Nginx runs nginx. Exit status 1: a bad configuration or a port in use.
+// Nginx runs nginx. It exits with status 1 if the configuration is invalid or the port is in use.
 func Nginx(p *hardware.Process, _ []string) {
 	how := policy{skip: DefaultFailTimeout, how: "ConnectionFailed"}
 	if _, err := startLocal(p, NginxPath, parseNginx, how); err != nil {
@@ -109,7 +109,8 @@ func Nginx(p *hardware.Process, _ []string) {
 	}
 }
 
-// startLocal starts a proxy that has only addresses in its configuration file, and tries all of them for a connection.
+// startLocal starts a node-local proxy. Its configuration lists servers by address only, and each connection tries
+// every server before failing.
 func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, error), how policy) (*balancer, error) {
 	text, err := p.Machine().Disk().ReadFile(path)
 	if err != nil {
@@ -131,8 +132,8 @@ func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, e
 	return b, err
 }
 
-// dialled notes the outcome of a connection to the server, if the policy skips servers that have failed. If there is
-// only one server, it is never skipped.
+// recordDialResult updates the server's state after a connection attempt, if the policy skips failed servers. A sole
+// server is never skipped.
 func (s *server) dialled(err error) {
 	b := s.balancer
 	if b.skip == 0 || len(b.servers) == 1 {

@@ -11,14 +11,14 @@ import (
 	"ksim/sim/hardware"
 )
 
-// policy is what other balancers do differently from haproxy.
+// policy describes how a load balancer's behavior differs from HAProxy's.
 type policy struct {
 	sticky    bool          // new connections go to the same server until it fails
-	skip      time.Duration // a failed connection takes its server out for that long
-	punctual  bool          // the interval of checks counts from the start of the last one, not from its end
-	failsOpen bool          // if no server is up, all get connections
-	onDown    func(*server) // what becomes of the connections of a server that goes down; nil: they stay
-	how       string        // for events: how it finds out that a server is down; "": by health checks
+	skip      time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
+	punctual  bool          // the check interval is measured from the start of the previous check, not its end
+	failsOpen bool          // if no server is up, all servers receive connections
+	onDown    func(*server) // called when a server goes down, to close its connections; if nil, they stay open
+	how       string        // how a failure is detected, for trace events; "" means health checks
 }
 
 // balancer is a running load balancer.
@@ -27,7 +27,7 @@ type balancer struct {
 	process *hardware.Process
 	config  *Config
 	servers []*server
-	next    int // where the search for a server begins
+	next    int // index at which the search for a server starts
 }
 
 // server is one backend server and the state of its health check.
@@ -37,12 +37,12 @@ type server struct {
 	address  string
 	up       bool
 	sessions int
-	skipFor  time.Duration // with policy.skip: how long a failed connection takes it out
-	retry    sim.Time      // with policy.skip: when it is tried again though it is down
-	told     sim.EventID   // the event of its last change between up and down
-	streak   int           // of checks that contradict up
+	skipFor  time.Duration // how long the server is skipped after a failed connection, if the policy skips servers
+	retry    sim.Time      // when a skipped server is tried again
+	told     sim.EventID   // trace event of the most recent change between up and down
+	streak   int           // number of consecutive checks whose result disagrees with up
 	check    *hardware.Transport
-	began    sim.Time // the last check
+	began    sim.Time // when the most recent check started
 	ended    sim.Time
 }
 
@@ -60,14 +60,14 @@ func newBalancer(p *hardware.Process, config *Config, policy policy) *balancer {
 
 func (s *server) process() *hardware.Process { return s.balancer.process }
 
-// machine returns the machine that has the server's address, nil if none has.
+// machine returns the machine that has the server's address, or nil if there is none.
 func (s *server) machine() *hardware.Machine {
-	host, _, _ := hardware.SplitAddress(s.address) // no machine has a bad address
+	host, _, _ := hardware.SplitAddress(s.address) // an invalid address matches no machine
 	return s.process().Machine().Datacenter().Machine(host)
 }
 
-// begin starts one health check, on a connection of its own. The connect time-out of a check is the smaller of timeout
-// connect and inter (configuration manual, "timeout check").
+// startCheck starts one health check on a new connection. The check's connect timeout is the smaller of "timeout
+// connect" and "inter" (configuration manual, "timeout check").
 func (s *server) begin() {
 	s.began = s.process().Scope().Now()
 	config := s.balancer.config
@@ -93,7 +93,7 @@ func (s *server) begin() {
 	})
 }
 
-// checked counts a check's outcome, and arranges for the next one.
+// finishCheck records a health check's result and schedules the next check.
 func (s *server) checked(err error) {
 	b := s.balancer
 	if s.check != nil {
@@ -121,7 +121,7 @@ func (s *server) checked(err error) {
 	}
 }
 
-// pause returns the time from the end of the last check to the next one.
+// nextCheckDelay returns the time from the end of the last check to the start of the next.
 func (s *server) pause() time.Duration {
 	if s.balancer.punctual {
 		return max(s.balancer.config.Inter-s.ended.Sub(s.began), 0)
@@ -129,14 +129,14 @@ func (s *server) pause() time.Duration {
 	return s.balancer.config.Inter
 }
 
-// Resume has the checks go on where they would be now.
+// Resume restarts the health checks on the schedule they would have kept without quiescing.
 func (s *server) Resume() {
 	scope := s.process().Scope()
 	since, round := scope.Now().Sub(s.ended), s.pause()+s.ended.Sub(s.began)
 	scope.After(max(s.pause()-since%round, 0), "check", s.begin)
 }
 
-// change takes the server out because of an error, or back in if there is none.
+// setHealth marks the server down if err is not nil, and up otherwise. It emits a trace event.
 func (s *server) change(err error, setting string) {
 	b := s.balancer
 	s.up, s.streak = err == nil, 0
@@ -174,7 +174,7 @@ func (b *balancer) countUp() int {
 	return n
 }
 
-// silence returns the event that may explain why a server has not answered since that time.
+// silenceCause returns the trace event that may explain why a server has not responded since the given time.
 func (b *balancer) silence(since sim.Time) sim.EventID {
 	for _, s := range b.servers {
 		if m := s.machine(); m != nil {
@@ -186,7 +186,8 @@ func (b *balancer) silence(since sim.Time) sim.EventID {
 	return 0
 }
 
-// lost returns the event in which the last server went DOWN.
+// lastTransitionEvent returns the most recent up or down event of any server. When all servers are down, it explains
+// the outage.
 func (b *balancer) lost() sim.EventID {
 	last := sim.EventID(0)
 	for _, s := range b.servers {
@@ -195,7 +196,8 @@ func (b *balancer) lost() sim.EventID {
 	return last
 }
 
-// pick returns the server for a new connection, avoiding one if there is another; nil if none may get it.
+// pick selects the server for a new connection, choosing avoid only if there is no alternative. It returns nil if no
+// server is usable.
 func (b *balancer) pick(avoid *server) *server {
 	var best *server
 	for i := range b.servers {

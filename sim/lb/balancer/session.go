@@ -5,12 +5,12 @@ import (
 	"ksim/sim/hardware"
 )
 
-// session is one client connection and the server connection that it is joined with.
+// proxySession is one client connection and the server connection that it is joined to.
 type session struct {
 	balancer *balancer
 	client   *hardware.Conn
 	server   *hardware.Conn
-	to       *server // the server whose sessions include it; nil: none
+	to       *server // the server whose session count includes this session; nil if none
 	tries    int
 	idle     sim.Timer
 }
@@ -30,8 +30,8 @@ func (b *balancer) accept(client *hardware.Conn) {
 	s.connect(b.pick(nil))
 }
 
-// connect dials a server; what fails is tried again, with redispatch on another server. A client that no server can be
-// found for sees the end of its connection.
+// connect dials a server and retries on failure, on a different server if redispatch is enabled. If no server is
+// available, the client's connection is closed.
 func (s *session) connect(to *server) {
 	b := s.balancer
 	s.count(to)
@@ -68,14 +68,14 @@ func (s *session) join(conn *hardware.Conn) {
 		s.end()
 	})
 	conn.Forward(s.client)
-	s.client.Forward(conn) // what came before it, too
+	s.client.Forward(conn) // also forwards data that the client has already sent
 	if s.balancer.config.IdleTimeout > 0 {
 		s.idle = s.balancer.process.Scope().AfterRun(s.balancer.config.IdleTimeout, "timeout client", s)
 	}
 }
 
-// Run closes the session when neither side has sent anything for the idle time-out. It runs once per idle time-out, not
-// once per message.
+// Run closes the session if neither side has sent anything for the idle timeout. It runs once per timeout period rather
+// than being reset for every message.
 func (s *session) Run() {
 	scope, timeout := s.balancer.process.Scope(), s.balancer.config.IdleTimeout
 	last := max(s.client.Received(), s.server.Received())
@@ -88,7 +88,7 @@ func (s *session) Run() {
 	s.end()
 }
 
-// count makes the session one of a server's connections, or of none.
+// assignTo moves the session to the given server's connection count; nil removes it from all counts.
 func (s *session) count(to *server) {
 	if s.to != nil {
 		s.to.sessions--

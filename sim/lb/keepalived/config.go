@@ -8,24 +8,24 @@ import (
 	"time"
 )
 
-// ConfigPath is the file that keepalived reads.
+// ConfigPath is keepalived's configuration file.
 const ConfigPath = "/etc/keepalived/keepalived.conf"
 
-// Config is what keepalived.conf says of its one instance.
+// Config holds the settings of the single VRRP instance in keepalived.conf.
 type Config struct {
-	Name      string // VI_1
-	Master    bool   // state MASTER: it says who has the address at first, and forbids nopreempt
+	Name      string // the instance name, such as VI_1
+	Master    bool   // "state MASTER": marks the intended initial holder of the VIP and disables nopreempt
 	Interface string
-	RouterID  int // instances with the same one belong together
-	Priority  int // the highest has the address
+	RouterID  int // virtual_router_id; instances with the same ID share a VIP
+	Priority  int // the instance with the highest priority holds the VIP
 	AdvertInt time.Duration
-	NoPreempt bool   // the address stays where it is when a higher priority returns
-	Address   string // 10.0.0.10/24
-	Answers   bool   // higher_prio_send_advert: a master that meets a higher priority says so before it gives up
+	NoPreempt bool   // the VIP does not move back when a higher-priority instance returns
+	Address   string // the VIP with its prefix length, such as 10.0.0.10/24
+	Answers   bool   // higher_prio_send_advert: a master advertises once more before yielding to a higher priority
 	Scripts   []Script
 }
 
-// Text writes the configuration as guides for kubeadm have it (kubernetes/kubeadm docs/ha-considerations.md).
+// Text renders the configuration in the form used by the kubeadm guides (kubernetes/kubeadm docs/ha-considerations.md).
 func (c *Config) Text() string {
 	state, preempt := "BACKUP", ""
 	if c.Master {
@@ -51,8 +51,8 @@ func (c *Config) Text() string {
 `, c.Name, state, c.Interface, c.RouterID, c.Priority, c.AdvertInt/time.Second, preempt, c.Address, tracks)
 }
 
-// Parse reads keepalived.conf, and returns what keepalived complains about and ignores. Defaults are keepalived's:
-// priority 100, advert_int 1. Errors: there is nothing to do.
+// Parse parses keepalived.conf and also returns warnings about the settings that keepalived ignores. It applies
+// keepalived's defaults: priority 100, advert_int 1. It returns an error if there is no instance or no VIP.
 func Parse(text string) (c *Config, complaints []string, err error) {
 	c = &Config{Priority: 100, AdvertInt: time.Second}
 	var blocks []string
@@ -110,7 +110,7 @@ func Parse(text string) (c *Config, complaints []string, err error) {
 	return c, complaints, nil
 }
 
-// track takes in a line of track_script: the name of a script, and perhaps a weight instead of its own.
+// parseTrackScript parses a track_script line: a script name and an optional weight that overrides the script's own.
 func (c *Config) track(scripts []Script, words []string) (complaint string) {
 	i := slices.IndexFunc(scripts, func(s Script) bool { return s.Name == words[0] && s.Command != "" })
 	if i < 0 {
@@ -124,7 +124,7 @@ func (c *Config) track(scripts []Script, words []string) (complaint string) {
 	return complaint
 }
 
-// set takes in one setting of the instance. What is wrong with it is returned, and it keeps its default.
+// set parses one instance setting. For an invalid value it returns a warning and keeps the default.
 func (c *Config) set(words []string) (complaint string) {
 	value := strings.Join(words[1:], " ")
 	number := func(least, most int, to func(int)) {

@@ -1,13 +1,13 @@
-// Package keepalived models the program that lets several load balancers share one address: one of them has it, and
-// another one takes it over when the advertisements of the first stop.
+// Package keepalived models keepalived, which lets several load balancers share a virtual IP (VIP). One of them holds
+// the VIP, and another takes over when its advertisements stop.
 //
-// Models keepalived 2.2: one instance of VRRP version 2 (keepalived/vrrp/vrrp.c, vrrp_scheduler.c; RFC 3768).
-// Leaves out: sync groups, unicast peers, authentication, IPv6, LVS and its health checks.
+// Models keepalived 2.2: a single VRRP version 2 instance (keepalived/vrrp/vrrp.c, vrrp_scheduler.c; RFC 3768). Leaves
+// out: sync groups, unicast peers, authentication, IPv6, and LVS with its health checks.
 //
-// What always holds: a machine takes the address when it hears no other machine with the same or a higher priority. So
-// both have it while the network between them is cut.
+// A machine takes the VIP when it receives no advertisements of equal or higher priority. Both machines therefore hold
+// the VIP while the network between them is partitioned.
 //
-// It is driven by callbacks in its process's scope.
+// The package is driven by callbacks in its process's scope.
 //
-// Start reading at Main, then instance.hear.
+// Start reading at Main, then instance.onAdvert.
 package keepalived

@@ -10,45 +10,46 @@ import (
 	"ksim/sim/hardware"
 )
 
-// group is where advertisements go (RFC 3768, 5.2.2).
+// vrrpGroup is the multicast group for VRRP advertisements (RFC 3768, 5.2.2).
 const group = "224.0.0.18"
 
 const (
-	// startTime is from the start of the program to that of its instance. Measured: 0.09 to 0.15 s.
+	// startupDelay is the time from process start until the VRRP instance starts. Measured: 0.09 to 0.15 s.
 	startTime = 100 * time.Millisecond
-	// announceAgain is when a new master tells all machines once more that it has the address: garp_master_delay 5 s.
+	// garpMasterDelay is how long a new master waits before repeating its gratuitous ARP (garp_master_delay, 5 s).
 	announceAgain = 5 * time.Second
-	// late is by how much an advertisement may be late before observers are told what follows. chosen.
+	// advertTolerance is how late an advertisement may be and still count as timely when trace events are classified. The
+	// value is a heuristic.
 	late = 100 * time.Millisecond
 )
 
-// advert is an advertisement. Priority 0: its sender ends, and gives the address up.
+// advert is a VRRP advertisement. Priority 0 means that the sender is stopping and releasing the VIP.
 type advert struct {
 	router, priority int
-	cause            sim.EventID // for the trace: the failed script that has lowered the priority
+	cause            sim.EventID // for the trace: the script failure that lowered the sender's priority
 }
 
 // instance is a running keepalived.
 type instance struct {
 	config  *Config
 	process *hardware.Process
-	address string // without the length of its network
+	address string // the VIP without its prefix length
 	master  bool
-	took    sim.Time          // when it last became master
-	timer   sim.Timer         // of the next advertisement or, for a backup, of the end of its patience
-	heard   sim.Time          // the last advertisement that counted
-	from    *hardware.Machine // it came from there; nil: there was none
-	lower   sim.Time          // the last one of a lower priority
-	lowerBy sim.EventID       // why its priority is lower than it was configured; 0: it is not
-	leaves  bool              // the last sender gave the address up
+	took    sim.Time          // when the instance most recently became master
+	timer   sim.Timer         // for a master, the next advertisement; for a backup, the master-down timeout
+	heard   sim.Time          // when the last advertisement that reset the timer arrived
+	from    *hardware.Machine // the sender of the most recent advertisement; nil if there was none
+	lower   sim.Time          // when the last lower-priority advertisement arrived
+	lowerBy sim.EventID       // the trace event that lowered that sender's priority; 0 if it is as configured
+	leaves  bool              // the last sender released the VIP
 
 	shell    Shell
 	scripts  []*tracked
-	priority int  // with the weights of the scripts
-	fault    bool // a script without a weight fails, or has not run yet
+	priority int  // effective priority, including script weights
+	fault    bool // a script without a weight is failing or has not run yet
 }
 
-// Main runs keepalived. Exit status 1: there is no instance in its configuration.
+// Main runs keepalived. It exits with status 1 if the configuration is missing or has no valid instance.
 func Main(p *hardware.Process, shell Shell) {
 	text, err := p.Machine().Disk().ReadFile(ConfigPath)
 	if err != nil {
@@ -73,8 +74,8 @@ func Main(p *hardware.Process, shell Shell) {
 	p.Scope().After(startTime, "start", i.start)
 }
 
-// shared returns the address of the configuration without the length of its network. Errors: it is none, or a machine's
-// own.
+// registerVIP registers the configured VIP as a floating IP and returns it without its prefix length. It returns an
+// error if the address is invalid or belongs to a machine.
 func shared(m *hardware.Machine, text string) (string, error) {
 	address, _, _ := strings.Cut(text, "/")
 	if _, err := netip.ParseAddr(address); err != nil {
@@ -88,7 +89,7 @@ func shared(m *hardware.Machine, text string) (string, error) {
 	return address, nil
 }
 
-// start begins as a backup, whatever the configuration says, and without an address that was left over.
+// start starts the instance as a backup, regardless of the configured state, and removes any leftover VIP.
 func (i *instance) start() {
 	i.process.Machine().DropAddress(i.address)
 	i.process.Join(group, i.hear)
@@ -104,19 +105,19 @@ func (i *instance) start() {
 	}
 }
 
-// skew is by how much longer a lower priority waits (RFC 3768, 6.1).
+// skew returns the VRRP skew time, which makes lower-priority instances wait longer (RFC 3768, 6.1).
 func (i *instance) skew() time.Duration { return time.Duration(256-i.priority) * time.Second / 256 }
 
-// patience is how long the instance waits for an advertisement before it takes the address.
+// masterDownInterval returns how long a backup waits for an advertisement before it takes the VIP.
 func (i *instance) patience() time.Duration { return 3*i.config.AdvertInt + i.skew() }
 
-// wait sets the one timer.
+// resetTimer replaces the instance's timer with one that calls then after d.
 func (i *instance) wait(d time.Duration, then func()) {
 	i.timer.Stop()
 	i.timer = i.process.Scope().After(d, "VRRP", then)
 }
 
-// advert returns what the instance says of itself.
+// advert returns the instance's current advertisement.
 func (i *instance) advert() advert {
 	a := advert{router: i.config.RouterID, priority: i.priority}
 	for _, t := range i.scripts {
@@ -127,13 +128,13 @@ func (i *instance) advert() advert {
 	return a
 }
 
-// advertise says every advert_int that the address is taken.
+// advertise sends an advertisement now and every advert_int thereafter.
 func (i *instance) advertise() {
 	i.process.Multicast(group, i.advert())
 	i.wait(i.config.AdvertInt, i.advertise)
 }
 
-// takeOver makes the instance master: its machine has the address now.
+// takeOver makes the instance the master and assigns the VIP to its machine.
 func (i *instance) takeOver() {
 	if i.process.Kernel().Broken("address takeover") {
 		return
@@ -150,7 +151,7 @@ func (i *instance) takeOver() {
 	i.advertise()
 }
 
-// hear is what an instance makes of an advertisement of another one (RFC 3768, 6.4.2 and 6.4.3).
+// onAdvert handles an advertisement from another instance (RFC 3768, 6.4.2 and 6.4.3).
 func (i *instance) hear(from *hardware.Machine, datagram any) {
 	a, ok := datagram.(advert)
 	if !ok || a.router != i.config.RouterID || i.fault {
@@ -176,7 +177,7 @@ func (i *instance) hear(from *hardware.Machine, datagram any) {
 	}
 }
 
-// hearMaster has a backup wait that long for the next advertisement.
+// awaitMaster makes a backup take over unless the next advertisement arrives within timeout.
 func (i *instance) hearMaster(from *hardware.Machine, patience time.Duration) {
 	i.from = from
 	i.heard = i.process.Scope().Now()
@@ -184,7 +185,7 @@ func (i *instance) hearMaster(from *hardware.Machine, patience time.Duration) {
 	i.wait(patience, i.takeOver)
 }
 
-// hearAsMaster settles which of two masters keeps the address.
+// onAdvertAsMaster decides which of two masters keeps the VIP.
 func (i *instance) hearAsMaster(from *hardware.Machine, a advert) {
 	own := i.priority
 	switch {
@@ -207,21 +208,21 @@ func (i *instance) hearAsMaster(from *hardware.Machine, a advert) {
 	}
 }
 
-// higher compares the addresses of two machines, which decide between equal priorities.
+// hasHigherIP reports whether a's IP address is higher than b's, which breaks ties between equal priorities.
 func higher(a, b *hardware.Machine) bool {
-	first, _ := netip.ParseAddr(a.IP()) // cannot fail: addresses of machines
+	first, _ := netip.ParseAddr(a.IP()) // cannot fail: machine addresses are valid
 	second, _ := netip.ParseAddr(b.IP())
 	return first.Compare(second) > 0
 }
 
-// stop is SIGTERM.
+// stop handles SIGTERM.
 func (i *instance) stop() {
 	i.process.Log(said("Stopping"))
 	i.resign()
 	i.process.Exit(0, "stopped")
 }
 
-// resign has a master give the address up, and tell the others.
+// resign makes a master release the VIP and notify the other instances.
 func (i *instance) resign() {
 	if i.master {
 		i.master = false
@@ -236,7 +237,7 @@ func (i *instance) log(format string, args ...any) {
 	i.process.Log(&line{i.config.Name, format, args})
 }
 
-// line is a line of the log about the instance; it is worded when somebody reads it.
+// instanceLogLine is a log line prefixed with the instance name. It is formatted only when read.
 type line struct {
 	instance, format string
 	args             []any
@@ -244,7 +245,7 @@ type line struct {
 
 func (l *line) String() string { return "(" + l.instance + ") " + fmt.Sprintf(l.format, l.args...) }
 
-// said is a line of the log that stands for itself.
+// literalLine is a log line that is already formatted.
 type said string
 
 func (s said) String() string { return string(s) }

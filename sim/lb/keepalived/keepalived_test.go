@@ -12,21 +12,21 @@ import (
 	"ksim/sim/hardware"
 )
 
-// pair is two balancers with one address, and a client. It opens a new connection every 50 ms, and keeps one on which
-// it sends a byte every 0.5 s.
+// fixture is two load balancers that share a VIP, and a client. The client opens a new connection every 50 ms, and also
+// holds one long-lived connection on which it sends a byte every 0.5 s.
 type pair struct {
 	*testing.T
 	k      *sim.Kernel
 	dc     *hardware.Datacenter
 	lb     [2]*hardware.Machine
 	client *hardware.Process
-	began  sim.Time   // of what happens
-	failed []sim.Time // new connections, by their start
+	began  sim.Time   // when the most recent action was applied
+	failed []sim.Time // start times of the dials that failed
 	owners []owner
-	resets []sim.Time // of the kept connection
+	resets []sim.Time // times at which the long-lived connection was reset
 }
 
-// owner is a machine that has the address from then on.
+// ownerChange records which machines hold the VIP from a given time on.
 type owner struct {
 	at   sim.Time
 	name string
@@ -58,7 +58,7 @@ func newPair(t *testing.T, seed uint64, noPreempt bool) *pair {
 	return p
 }
 
-// run starts what runs on a balancer.
+// startServices starts the processes that run on a load balancer machine.
 func (p *pair) run(m *hardware.Machine) {
 	m.Start("haproxy", func(process *hardware.Process) {
 		_, err := process.Listen(6443, func(c *hardware.Conn) { c.OnMessage(func(any) {}) })
@@ -67,7 +67,7 @@ func (p *pair) run(m *hardware.Machine) {
 	m.Start("keepalived", func(process *hardware.Process) { Main(process, nil) })
 }
 
-// open opens new connections for ever.
+// dialRepeatedly opens a new connection every 50 ms.
 func (p *pair) open() {
 	began := p.k.Now()
 	p.client.Dial("lb:6443", 100*time.Millisecond, func(c *hardware.Conn, err error) {
@@ -80,7 +80,7 @@ func (p *pair) open() {
 	p.client.Scope().After(50*time.Millisecond, "open", p.open)
 }
 
-// keep keeps a connection, and another one after it.
+// holdConnection keeps one connection open, reconnecting whenever it is reset.
 func (p *pair) keep() {
 	p.client.Dial("lb:6443", time.Minute, func(c *hardware.Conn, err error) {
 		require.NoError(p, err)
@@ -100,7 +100,7 @@ func (p *pair) keep() {
 	})
 }
 
-// until runs up to a moment and notes who has the address.
+// runUntil runs the simulation until the given time and records changes in who holds the VIP.
 func (p *pair) until(at time.Duration) {
 	for p.k.Now() < sim.Time(at) {
 		require.NoError(p, p.k.RunUntil(min(p.k.Now().Add(time.Millisecond), sim.Time(at))))
@@ -117,7 +117,7 @@ func (p *pair) until(at time.Duration) {
 	}
 }
 
-// happen forgets what was before, does something, and waits.
+// applyAndWait clears earlier observations, applies an action and runs for 20 s.
 func (p *pair) happen(what func()) {
 	p.began = p.k.Now()
 	p.failed = nil
@@ -136,10 +136,10 @@ func (p *pair) process(lb int) *hardware.Process {
 	return nil
 }
 
-// since is a moment in seconds after what happened.
+// secondsSinceAction returns the time from the most recent action to at, in seconds.
 func (p *pair) since(at sim.Time) float64 { return at.Sub(p.began).Seconds() }
 
-// within is the earliest and the latest moment, in seconds.
+// secondsRange is an inclusive range of times, in seconds.
 type within [2]float64
 
 func (w within) holds(t *testing.T, what string, got float64) {
@@ -147,25 +147,25 @@ func (w within) holds(t *testing.T, what string, got float64) {
 	require.True(t, w[0] <= got && got <= w[1], "%s after %.2f s, want %.2f to %.2f", what, got, w[0], w[1])
 }
 
-// TestAddressMovesAsMeasured holds the model against keepalived 2.2.7 on two machines. The bounds are those of the
-// mechanism: the last advertisement came 0 to 1 s before a machine falls silent, the client sends every 0.5 s, and TCP
-// sends again after 0.2, 0.4, 0.8, 1.6, 3.2 and 6.4 s. What was measured lies within them.
+// TestAddressMovesAsMeasured compares the model with keepalived 2.2.7 on two real machines. The bounds follow from the
+// mechanism: the last advertisement is sent 0 to 1 s before a machine goes silent, the client sends every 0.5 s, and
+// TCP retransmits after 0.2, 0.4, 0.8, 1.6, 3.2 and 6.4 s. The measurements fall within these bounds.
 func TestAddressMovesAsMeasured(t *testing.T) {
 	off := func(p *pair) { p.lb[0].PowerOff() }
 	for name, c := range map[string]struct {
 		before, happens func(p *pair)
-		fail            bool // new connections do, until the other machine has the address
+		fail            bool // new connections fail until the other machine has the VIP
 		owner           string
 		taken, reset    within
 	}{
-		// Measured: fail from 0.03 to 3.3; 3.44 to 3.47; reset 3.7 and 6.0.
+		// Measured: dials fail from 0.03 to 3.3 s; takeover at 3.44 to 3.47 s; reset at 3.7 and 6.0 s.
 		"lb-1 loses power": {nil, off, true, "lb-2", within{2.64, 3.66}, within{2.64, 6.9}},
-		// Measured: none fails; 3.70 to 3.76; reset 3.8 and 4.1.
+		// Measured: no dial fails; takeover at 3.70 to 3.76 s; reset at 3.8 and 4.1 s.
 		"lb-1 comes back": {off, func(p *pair) { p.lb[0].PowerOn() }, false, "lb-1", within{3.70, 3.76}, within{3.70, 4.26}},
-		// Measured: fail for 0.5 to 0.7; 0.67 to 0.85; reset 0.8 and 1.0.
+		// Measured: dials fail for 0.5 to 0.7 s; takeover at 0.67 to 0.85 s; reset at 0.8 and 1.0 s.
 		"keepalived is stopped": {nil, func(p *pair) { p.process(0).Signal(hardware.SIGTERM) }, true, "lb-2",
 			within{0.64, 0.85}, within{0.64, 1.31}},
-		// Measured: none fails; 3.31 to 3.34; reset 3.5 and 3.7.
+		// Measured: no dial fails; takeover at 3.31 to 3.34 s; reset at 3.5 and 3.7 s.
 		"keepalived is killed": {nil, func(p *pair) { p.process(0).Signal(hardware.SIGKILL) }, false, "lb-1 lb-2",
 			within{2.64, 3.66}, within{2.64, 4.16}},
 	} {
@@ -190,9 +190,9 @@ func TestAddressMovesAsMeasured(t *testing.T) {
 	}
 }
 
-// Two machines that do not hear each other both have the address. When their link is back the one with the higher
-// priority keeps it. If it speaks first, the other one gives up in silence. Clients then go on sending to that until
-// Linux gives the neighbour up: 15 to 45 s, and 8 s more. The setting higher_prio_send_advert is there for this case.
+// Two machines that cannot reach each other both hold the VIP. When the link heals, the one with the higher priority
+// keeps it. If that one advertises first, the other yields silently, and clients keep sending to the loser until their
+// neighbor entry expires, after 15 to 45 s plus 8 s. The higher_prio_send_advert setting exists to prevent this.
 func TestBothHaveTheAddressWhileTheirLinkIsCut(t *testing.T) {
 	for _, answers := range []bool{false, true} {
 		lost := 0
@@ -229,8 +229,8 @@ func TestBothHaveTheAddressWhileTheirLinkIsCut(t *testing.T) {
 	}
 }
 
-// Somebody has copied one configuration to both machines. After a cut, when both are masters, the one with the higher
-// address of its own stays one (RFC 3768, 6.4.3).
+// The same configuration was copied to both machines. After a partition both are masters, and the one with the higher
+// IP address remains master (RFC 3768, 6.4.3).
 func TestOfTwoMastersWithTheSamePriorityTheHigherAddressStays(t *testing.T) {
 	p := newPair(t, 1, false)
 	for i, m := range p.lb {

@@ -11,33 +11,33 @@ import (
 )
 
 // Models vrrp_script and track_script (keepalived/vrrp/vrrp_scheduler.c, vrrp_track.c, v2.2.7). Leaves out: init_fail,
-// reverse, the script's user.
+// reverse, and the user that the script runs as.
 
 // Script is a vrrp_script that the instance tracks.
 type Script struct {
 	Name, Command     string
-	Interval, Timeout time.Duration // Timeout 0: as long as Interval
+	Interval, Timeout time.Duration // a Timeout of 0 means the same as Interval
 	Fall, Rise        int
-	// Weight is added to the priority: a negative one while the script fails, a positive one while it succeeds. With 0,
-	// the instance gives up altogether while the script fails.
+	// Weight is added to the priority: a negative weight while the script fails, a positive one while it succeeds. With
+	// weight 0, the instance enters the FAULT state while the script fails.
 	Weight int
 }
 
-// Shell runs the commands of scripts on keepalived's machine.
+// Shell runs script commands on keepalived's machine.
 type Shell interface {
-	// Run runs a command to its end and returns the exit status.
+	// Run runs a command to completion and returns its exit status.
 	Run(proc *sim.Proc, command string) int
-	// Steady reports whether the command is known to give the same result as long as nothing happens in the cluster.
+	// Steady reports whether the command is known to give the same result while the cluster is idle.
 	Steady(command string) bool
 }
 
-// text writes the script's block of keepalived.conf.
+// text renders the script's block in keepalived.conf.
 func (s *Script) text() string {
 	return fmt.Sprintf("vrrp_script %s {\n    script %q\n    interval %d\n    weight %d\n    fall %d\n    rise %d\n}\n\n",
 		s.Name, s.Command, s.Interval/time.Second, s.Weight, s.Fall, s.Rise)
 }
 
-// set reads one setting of the script. For a bad value it returns a complaint, and the setting keeps its default.
+// set parses one script setting. For an invalid value it returns a warning and keeps the default.
 func (s *Script) set(words []string) (complaint string) {
 	value := strings.Join(words[1:], " ")
 	n, err := strconv.Atoi(value)
@@ -62,22 +62,22 @@ func (s *Script) set(words []string) (complaint string) {
 	return ""
 }
 
-// tracked is a script and what its runs have shown.
+// trackedScript is a script together with the results of its runs.
 type tracked struct {
 	Script
 	instance *instance
 	ran      bool
 	good     bool
-	streak   int // of runs that contradict good
-	status   int // of the last run
+	streak   int // number of consecutive runs whose result disagrees with passing
+	status   int // exit status of the most recent run
 	resting  bool
 	failed   sim.EventID
 }
 
-// timedOut stands for the status of a script that was ended.
+// statusTimedOut is the pseudo exit status of a script that was killed by its timeout.
 const timedOut = -1
 
-// run starts the script, unless its result is known because nothing has happened since the last run.
+// run runs the script and schedules the next run. It skips the script if nothing has changed since the last run.
 func (t *tracked) run() {
 	i := t.instance
 	scope := i.process.Scope()
@@ -96,10 +96,11 @@ func (t *tracked) run() {
 	scope.After(t.Interval, "vrrp_script", t.run)
 }
 
-// Resume has the script run again.
+// Resume makes the script run again after it was quiesced.
 func (t *tracked) Resume() { t.resting = false }
 
-// ended counts the result of a run. The first failure counts at once; otherwise it takes Fall or Rise runs in a row.
+// recordResult records a run's exit status. The first result takes effect immediately; after that, a change needs Fall
+// or Rise consecutive runs.
 func (t *tracked) ended(status int) {
 	i := t.instance
 	good := status == 0
@@ -132,7 +133,8 @@ func (t *tracked) ended(status int) {
 	i.track()
 }
 
-// weigh returns the priority that follows from the scripts, and whether one of them keeps the instance from running.
+// effectivePriority returns the priority after applying script weights, and whether a script puts the instance in the
+// FAULT state.
 func (i *instance) weigh() (priority int, fault bool) {
 	priority = i.config.Priority
 	for _, t := range i.scripts {
@@ -146,8 +148,8 @@ func (i *instance) weigh() (priority int, fault bool) {
 	return priority, fault
 }
 
-// track has the instance follow its scripts. A master whose priority falls keeps the address until another machine
-// takes it.
+// applyScriptResults updates the instance's priority and state from its scripts. A master whose priority drops keeps
+// the VIP until another machine takes it.
 func (i *instance) track() {
 	priority, fault := i.weigh()
 	if priority != i.priority {
@@ -166,7 +168,7 @@ func (i *instance) track() {
 	i.fault = fault
 }
 
-// tell puts into the trace that the script's verdict has changed. All that follows has this cause.
+// emitTransition emits a trace event for a change in the script's result and makes it the cause of what follows.
 func (t *tracked) tell(priority int, first bool) {
 	p := t.instance.process
 	e := sim.Event{Level: sim.Story, Reason: "CheckScriptFailed", Object: "machine/" + p.Machine().Name,

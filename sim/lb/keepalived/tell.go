@@ -8,7 +8,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// tell puts into the trace that the machine takes the address, and why. All that follows has this cause.
+// emitBecameMaster emits a trace event that says why the machine takes the VIP, and makes it the cause of what follows.
 func (i *instance) tell() {
 	p, scope := i.process, i.process.Scope()
 	e := sim.Event{Level: sim.Story, Reason: "BecameMaster", Object: "machine/" + p.Machine().Name,
@@ -35,15 +35,15 @@ func (i *instance) tell() {
 	p.Kernel().Because(scope.Emit(e))
 }
 
-// tellLeft puts into the trace that the machine gives the address up to another one. If both had it, and this one was
-// the last to say so, others go on sending here: the winner tells nobody that it has the address (keepalived.conf(5),
+// emitBecameBackup emits a trace event for yielding the VIP to another machine. If both held the VIP and this machine
+// announced it last, clients keep sending here, because the winner sends no new gratuitous ARP (keepalived.conf(5),
 // vrrp_higher_prio_send_advert).
 func (i *instance) tellLeft(to *hardware.Machine) {
 	own := i.process.Machine()
 	e := sim.Event{Level: sim.Detail, Reason: "BecameBackup", Object: "machine/" + own.Name,
 		Message: "gives the shared address up to " + to.Name}
 	switch {
-	case i.process.Scope().Now().Sub(i.took) < late: // the winner is about to hear this one, and announces itself again
+	case i.process.Scope().Now().Sub(i.took) < late: // the winner will soon receive this machine's advertisement and announce the VIP again
 		e.Level, e.Reason = sim.Story, "AddressYielded"
 		e.Message += ", which has taken it at the same moment"
 	case own.Datacenter().Holder(i.address) == own && !i.config.Answers:
@@ -56,7 +56,7 @@ func (i *instance) setting() string {
 	return fmt.Sprintf("advert_int %d", i.config.AdvertInt/time.Second)
 }
 
-// ignores reports whether another machine has the address, with a lower priority.
+// masterHasLowerPriority reports whether the VIP is held by another machine with a lower priority.
 func (i *instance) ignores() bool {
 	return i.lower > 0 && i.process.Scope().Now().Sub(i.lower) < i.config.AdvertInt+late
 }

@@ -20,29 +20,30 @@ import (
 )
 
 const (
-	// Name is that of the program, its image and its pod.
+	// Name is the name of the kube-vip program, image and pod.
 	Name = "kube-vip"
-	// Kubeconfig is where kube-vip looks for its credentials.
+	// Kubeconfig is the file from which kube-vip reads its credentials.
 	Kubeconfig = "/etc/kubernetes/admin.conf"
 
 	image = "ghcr.io/kube-vip/kube-vip:v1.2.3"
-	// clientGo is the release of the library that this version of kube-vip is built with (its go.mod).
+	// clientGoRelease is the Kubernetes release of the client-go that this kube-vip version is built with (see its
+	// go.mod).
 	clientGo = "v1.36"
-	// requestTimeout limits each request (pkg/k8s/client.go).
+	// requestTimeout is the timeout for each API request (pkg/k8s/client.go).
 	requestTimeout = 10 * time.Second
-	// ownServer is the name that the manifest's hostAliases give to 127.0.0.1.
+	// localAPIHost is the host name that the manifest's hostAliases map to 127.0.0.1.
 	ownServer = "kubernetes"
 )
 
-// Config is what the variables of kube-vip's container say.
+// Config holds the settings from the environment variables of kube-vip's container.
 type Config struct {
 	Address  string
 	Port     int
 	Election controlplane.LeaderElectionConfig
-	Balance  bool // lb_enable
+	Balance  bool // lb_enable: balance connections across the API servers
 
-	forwarding    string // lb_fwdmethod
-	server        string // kubernetes_addr
+	forwarding    string // lb_fwdmethod: the IPVS forwarding method
+	server        string // kubernetes_addr: overrides the API server address
 	announceEvery time.Duration
 	checkEvery    time.Duration
 }
@@ -91,8 +92,8 @@ func (c *Config) Manifest() []byte {
 	return text
 }
 
-// parse reads the variables of the container, and returns those that ksim does nothing with. Errors: a value that
-// kube-vip refuses, or a mode that is not modelled.
+// parseEnv parses the container's environment variables and also returns the names that ksim ignores. It returns an
+// error for a value that kube-vip rejects or a mode that is not modeled.
 func parse(variables map[string]string) (c *Config, ignored []string, err error) {
 	c = Defaults()
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
@@ -100,7 +101,7 @@ func parse(variables map[string]string) (c *Config, ignored []string, err error)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if !known && name != strings.ToUpper(name) { // the others are not kube-vip's: PATH, HOME
+		if !known && name != strings.ToUpper(name) { // upper-case names such as PATH and HOME are not kube-vip settings
 			ignored = append(ignored, name)
 		}
 	}
@@ -113,7 +114,7 @@ func parse(variables map[string]string) (c *Config, ignored []string, err error)
 	return c, ignored, c.Election.CheckTimes()
 }
 
-// set takes in one variable.
+// set applies one environment variable and reports whether ksim knows it.
 func (c *Config) set(name, value string) (known bool, err error) {
 	length := func(to *time.Duration, unit time.Duration) {
 		var n int64

@@ -1,14 +1,14 @@
-// Package kubevip models the static pod that gives the control plane one address: the node whose instance holds a Lease
-// has the address.
+// Package kubevip models kube-vip, the static pod that gives the control plane a virtual IP (VIP). The VIP is assigned
+// to the node whose instance holds a Lease.
 //
 // Models kube-vip v1.2 in ARP mode (pkg/manager/manager.go, pkg/cluster/clusterLeaderElection.go, pkg/arp,
-// pkg/loadbalancer/ipvs.go). Leaves out: BGP, WireGuard and routing tables, addresses for Services, the election in
-// etcd, flags instead of variables, and other versions.
+// pkg/loadbalancer/ipvs.go). Leaves out: BGP, WireGuard and routing table modes, addresses for Services, leader
+// election through etcd, configuration by flags instead of environment variables, and other versions.
 //
-// What always holds: an instance asks only the API server of its own node. So no node has the address while etcd has no
-// majority.
+// Each instance runs its leader election against the API server on its own node, so no node holds the VIP while etcd
+// has no quorum.
 //
-// It is driven by a coroutine for the election, and by callbacks in its process's scope.
+// Leader election runs in a coroutine; everything else is driven by callbacks in the process's scope.
 //
 // Start reading at Main.
 package kubevip

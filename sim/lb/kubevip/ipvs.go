@@ -14,8 +14,8 @@ import (
 )
 
 // Models lb_enable (pkg/loadbalancer/ipvs.go, pkg/backend, NodeWatcher in pkg/election, v1.2): round robin over the
-// control plane nodes that are Ready and answer /version. Leaves out: that IPVS forwards packets in the kernel; here
-// the process joins two connections.
+// control plane nodes that are Ready and respond to /version. Leaves out: packet forwarding by IPVS in the kernel; here
+// the process proxies the connection.
 
 // backend is the API server of a control plane node.
 type backend struct {
@@ -23,19 +23,19 @@ type backend struct {
 	healthy  bool
 }
 
-// virtualServer spreads the connections to the shared address.
+// virtualServer distributes connections to the VIP across the API servers.
 type virtualServer struct {
 	*instance
 	nodes    *controlplane.Informer[*corev1.Node]
 	backends []*backend
-	clients  map[string]api.Client // by address
+	clients  map[string]api.Client // API clients, by server address
 	next     int
 }
 
-// balance follows the control plane nodes and checks their API servers, until kube-vip shuts down. The forwarding
-// method "local", which is the default, hands every connection to the node's own API server.
+// balance watches the control plane nodes and health-checks their API servers until kube-vip shuts down. The default
+// forwarding method, "local", sends every connection to the node's own API server.
 func (i *instance) balance(proc *sim.Proc) {
-	controlPlanes, _ := labels.Parse("node-role.kubernetes.io/control-plane") // cannot fail: a constant
+	controlPlanes, _ := labels.Parse("node-role.kubernetes.io/control-plane") // cannot fail: the selector is a constant
 	v := &virtualServer{instance: i, clients: map[string]api.Client{}, nodes: controlplane.NewInformer[*corev1.Node](
 		i.client, controlplane.InformerConfig{Resource: api.Nodes, Labels: controlPlanes})}
 	v.nodes.Handle(controlplane.Handler[*corev1.Node]{OnAdd: v.follow,
@@ -53,7 +53,7 @@ func (i *instance) balance(proc *sim.Proc) {
 	}
 }
 
-// follow adds a node that is Ready, and removes one that is not.
+// syncNode adds the node as a backend if it is Ready, and removes it otherwise.
 func (v *virtualServer) follow(node *corev1.Node) {
 	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
@@ -77,7 +77,7 @@ func (v *virtualServer) remove(node string) {
 
 func (v *virtualServer) address(b *backend) string { return fmt.Sprintf("%s:%d", b.ip, v.config.Port) }
 
-// check asks an API server for its version. That works without etcd, too.
+// check requests an API server's /version, which succeeds even if etcd is down.
 func (v *virtualServer) check(proc *sim.Proc, b *backend) {
 	address := v.address(b)
 	if v.clients[address] == nil {
@@ -96,7 +96,7 @@ func (v *virtualServer) check(proc *sim.Proc, b *backend) {
 	b.healthy = err == nil
 }
 
-// accept joins a connection with the next healthy API server. IPVS does not try a second one.
+// accept proxies a connection to the next healthy API server. Like IPVS, it does not retry on another one.
 func (v *virtualServer) accept(client *hardware.Conn) {
 	for range v.backends {
 		v.next = (v.next + 1) % len(v.backends)

@@ -21,12 +21,12 @@ type instance struct {
 	identity controlplane.ClientConfig
 	client   api.Client
 	elector  *controlplane.LeaderElector
-	running  *sim.Scope // of everything that ends when kube-vip shuts down
-	since    sim.Time   // when it took the address
+	running  *sim.Scope // scope of everything that stops when kube-vip shuts down
+	since    sim.Time   // when the instance took the VIP
 }
 
-// Main runs "kube-vip manager" with the variables of its container. It ends with status 0 when it has lost the Lease,
-// and with 1 if its configuration is wrong.
+// Main runs "kube-vip manager" with its container's environment variables. It exits with status 0 after losing the
+// Lease, and with status 1 if the configuration is invalid.
 func Main(p *hardware.Process, variables map[string]string) {
 	i := &instance{process: p, running: p.Scope().Child("manager")}
 	i.log("INFO kube-vip.io version=%s", image[strings.LastIndex(image, ":")+1:])
@@ -48,7 +48,7 @@ func Main(p *hardware.Process, variables map[string]string) {
 	})
 }
 
-// configure reads the variables and the kubeconfig file, and makes the client and the elector.
+// configure reads the environment variables and the kubeconfig, and creates the API client and the leader elector.
 func (i *instance) configure(variables map[string]string) error {
 	p := i.process
 	config, ignored, err := parse(variables)
@@ -73,16 +73,16 @@ func (i *instance) configure(variables map[string]string) error {
 	return err
 }
 
-// clientOf returns a client of one API server, whatever server the kubeconfig file names.
+// clientOf returns a client for the API server at address, ignoring the server in the kubeconfig.
 func (i *instance) clientOf(address string) api.Client {
 	config := i.identity
 	config.Server = "https://" + strings.TrimPrefix(address, "https://")
 	return controlplane.NewClient(i.process, config)
 }
 
-// lookUp returns the address that the container's /etc/hosts has for a name, or else the name.
+// lookUp returns the address for name in the container's /etc/hosts, or name itself if there is no entry.
 func (i *instance) lookUp(name string) string {
-	hosts, _ := i.process.ReadFile("/etc/hosts") // without the file, the name stays unknown
+	hosts, _ := i.process.ReadFile("/etc/hosts") // if the file is missing, the name stays unresolved
 	for line := range strings.Lines(string(hosts)) {
 		if words := strings.Fields(line); slices.Index(words, name) > 0 && !strings.HasPrefix(line, "#") {
 			return words[0]
@@ -91,7 +91,7 @@ func (i *instance) lookUp(name string) string {
 	return name
 }
 
-// lead takes the address.
+// lead takes the VIP after the instance has won the leader election.
 func (i *instance) lead(proc *sim.Proc) {
 	m := i.process.Machine()
 	i.log("INFO New leader leader=%s", i.elector.Identity)
@@ -104,7 +104,7 @@ func (i *instance) lead(proc *sim.Proc) {
 	}
 }
 
-// announce repeats the gratuitous ARP for the address. The repetitions are skipped while the cluster is idle.
+// announce repeats the gratuitous ARP for the VIP. The repetitions are skipped while the cluster is idle.
 func (i *instance) announce() {
 	m := i.process.Machine()
 	m.Announce(i.config.Address)
@@ -113,13 +113,13 @@ func (i *instance) announce() {
 	}
 }
 
-// Resume has the announcements go on, in their rhythm.
+// Resume schedules the next gratuitous ARP on the original schedule.
 func (i *instance) Resume() {
 	every := i.config.announceEvery
 	i.running.After(every-i.running.Now().Sub(i.since)%every, "gratuitous ARP", i.announce)
 }
 
-// drop removes the address from the machine, if it is there.
+// dropVIP removes the VIP from the machine if it is assigned there.
 func (i *instance) drop(message string) {
 	if m := i.process.Machine(); m.HasAddress(i.config.Address) {
 		i.log("INFO deleted address IP=%s interface=eth0", i.config.Address)
@@ -128,7 +128,7 @@ func (i *instance) drop(message string) {
 	}
 }
 
-// shutDown gives up the address and the Lease, so that another instance need not wait for the Lease to expire.
+// shutDown releases the VIP and the Lease, so that another instance does not have to wait for the Lease to expire.
 func (i *instance) shutDown(why string) {
 	i.log("INFO %s", why)
 	i.process.OnTerm(func() {})
@@ -137,14 +137,14 @@ func (i *instance) shutDown(why string) {
 	i.elector.Stop(func() { i.process.Exit(0, "stopped") })
 }
 
-// tell records in the trace that the address was taken or dropped. That event is the cause of the following ones.
+// emit emits a trace event for taking or dropping the VIP and makes it the cause of what follows.
 func (i *instance) tell(reason, message string) {
 	p := i.process
 	p.Kernel().Because(p.Scope().Emit(sim.Event{Level: sim.Story, Reason: reason, Object: "machine/" + p.Machine().Name,
 		Message: message}))
 }
 
-// complaining is the elector's client. It logs failed requests, as client-go's leader election does.
+// loggingClient is the leader elector's API client. It logs failed requests, as client-go's leader election does.
 type complaining struct {
 	api.Client
 	instance *instance

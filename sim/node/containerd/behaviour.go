@@ -9,32 +9,33 @@ import (
 	"ksim/sim/node/containerd/images"
 )
 
-// AnnotationPrefix begins the annotation of a pod that says what one of its containers does; the container's name
-// follows.
+// AnnotationPrefix is the prefix of the pod annotation that describes a container's behavior. It is followed by the
+// container's name.
 const AnnotationPrefix = "container.ksim.dev/"
 
-// Never stands for a duration that does not end.
+// Never represents an infinite duration.
 const Never time.Duration = -1
 
-// Behaviour says what a container does beyond its command. The zero Behaviour is that of a server.
+// Behavior describes how a container behaves, in addition to what its command does. The zero Behavior is that of a
+// long-running server.
 type Behaviour struct {
-	Pulls     time.Duration // to pull the image; 0: it is on the machine
+	Pulls     time.Duration // time to pull the image; 0 means that the image is already on the machine
 	PullFails bool
-	Missing   string        // PullFails is about images whose name contains this; "": about all
-	Starts    time.Duration // to start; 0: drawn, see Timing
-	Ready     time.Duration // from the start until it answers probes
-	Healthy   time.Duration // from the start until it stops answering liveness probes; 0: never
-	Runs      time.Duration // from the start until it ends by itself; 0: never
-	Exits     int           // its status then
-	Stops     time.Duration // from SIGTERM to its end; 0: drawn; Never: only SIGKILL ends it
+	Missing   string        // limits PullFails to images whose name contains this text; "" means all images
+	Starts    time.Duration // time to start the container; 0 means a random duration from Timing
+	Ready     time.Duration // time from the start until the container passes its probes
+	Healthy   time.Duration // time from the start until liveness probes begin to fail; 0 means never
+	Runs      time.Duration // time from the start until the container exits by itself; 0 means never
+	Exits     int           // the exit code when the container exits by itself
+	Stops     time.Duration // time from SIGTERM to exit; 0 means a random duration, and Never means that SIGTERM is ignored
 	RunsSet   bool
 	StopsSet  bool
 	Load      Load
-	Serves    *images.Serves // beside what its image is known for; nil: the annotation does not say
+	Serves    *images.Serves // what the container serves in addition to its image's defaults; nil if not annotated
 }
 
-// ParseBehaviour reads an annotation such as "pulls=3s starts=200ms ready=5s runs=30s exits=1 stops=8s". Its error
-// names the word that is wrong and what is allowed.
+// ParseBehavior parses an annotation such as "pulls=3s starts=200ms ready=5s runs=30s exits=1 stops=8s". An error names
+// the invalid setting and the allowed values.
 func ParseBehaviour(text string) (Behaviour, error) {
 	var b Behaviour
 	seen := map[string]bool{}
@@ -60,7 +61,7 @@ func ParseBehaviour(text string) (Behaviour, error) {
 	return b, nil
 }
 
-// lacks reports whether there is no such image to pull.
+// failsToPull reports whether the behavior makes a pull of the image fail.
 func (b *Behaviour) lacks(image string) bool {
 	return b.PullFails && strings.Contains(image, b.Missing)
 }
@@ -122,7 +123,7 @@ func behaviourDuration(value, or string) (time.Duration, error) {
 	return d, nil
 }
 
-// BehaviourOf reads the behaviour of a container from its pod's annotations.
+// BehaviorOf parses a container's behavior from its pod's annotations.
 func BehaviourOf(annotations map[string]string, container string) (Behaviour, error) {
 	text, ok := annotations[AnnotationPrefix+container]
 	if !ok {

@@ -18,7 +18,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// State is where a container is in its life.
+// State is the lifecycle state of a container.
 type State uint8
 
 // The states of a container.
@@ -28,53 +28,56 @@ const (
 	Exited
 )
 
-// Config says what container to create.
+// Config describes a container to create.
 type Config struct {
 	PodUID    types.UID
 	Namespace string
 	Pod       string
 	SandboxID string
 	Name      string
-	Attempt   int // how often it was started before: the restart count
+	Attempt   int // the restart count: how many times the container was started before
 	Image     string
-	Argv      []string // command and arguments
-	ArgsOnly  bool     // Argv has only arguments: the pod names no command
-	Dir       string   // the working directory; "": the root
-	// Variables returns those of its environment; nil: there are none.
+	Argv      []string // the command and its arguments
+	ArgsOnly  bool     // Argv holds only arguments, because the pod spec has no command
+	Dir       string   // the working directory; "" means the root directory
+	// Env returns the container's environment variables. It is nil if there are none.
 	Variables func() map[string]string
-	Stdin     bool // somebody may write to its standard input
-	StdinOnce bool // that input ends when the first client that has attached to it leaves
-	TTY       bool // that input is a terminal
-	// Furnish writes the files that the kubelet gives it, when they are first needed; nil: there are none.
+	Stdin     bool // clients may write to the container's stdin
+	StdinOnce bool // stdin is closed when the first attached client disconnects
+	TTY       bool // stdin is a terminal
+	// WriteKubeletFiles writes the files that the kubelet provides to the container. It is called when they are first
+	// needed, and may be nil.
 	Furnish func(hostPath func(string) string)
-	// Ports and UDPPorts are those that its pod declares for it, Probed those that its probes ask.
+	// Ports and UDPPorts are the ports declared in the container's spec. ProbedPorts are the ports that its probes use.
 	Ports, UDPPorts, Probed []int
 	Behaviour               Behaviour
-	// Ends is set for what somebody waits for, an init container's or a Job's: it ends even if its command is not played.
+	// RunsToCompletion is set for init containers and Job containers, which must exit even if ksim cannot simulate their
+	// command.
 	Ends bool
-	// Account is the ServiceAccount of its pod.
+	// ServiceAccount is the name of the pod's ServiceAccount.
 	Account string
-	// HostNetwork lets a Program run: it is a process of the machine.
+	// HostNetwork allows the container to run a simulated Program, which runs as a process of the machine.
 	HostNetwork bool
-	// Hash is that of the container's spec, by which the kubelet notices a change.
+	// Hash is the hash of the container's spec, which the kubelet uses to detect changes.
 	Hash string
-	// MessageFile is where it may say why it ends; with MessageFromLog its log says that, if it fails.
+	// MessageFile is the path of the termination message file. With MessageFromLog, a failed container that leaves it
+	// empty reports the end of its log instead.
 	MessageFile    string
 	MessageFromLog bool
 	User           program.User
-	// SeesOthers is set if it sees the processes of the other containers of its pod.
+	// SharesProcessNamespace is set if the container can see the processes of the pod's other containers.
 	SeesOthers bool
-	// Mounts are the machine's directories in it.
+	// Mounts are the host directories that are mounted in the container.
 	Mounts []hardware.Mount
-	// Limits are those of its processor time and memory.
+	// Limits are the container's CPU and memory limits.
 	Limits corev1.ResourceList
 }
 
-// Container is one run of a container. Its exported fields must only be read.
+// Container is one run of a container. Its exported fields are read-only.
 type Container struct {
 	Config
 	ID         string
-	StatusID   string // as a pod's status names it: containerd://ID
+	StatusID   string // the ID as it appears in the pod's status: containerd://ID
 	State      State
 	CreatedAt  time.Time
 	StartedAt  time.Time
@@ -82,33 +85,33 @@ type Container struct {
 	Started    sim.Time
 	Finished   sim.Time
 	ExitCode   int
-	Reason     string // Completed, Error, Unknown, StartError
-	Message    string // why it did not start, or its last words
+	Reason     string // the termination reason, such as Completed, Error, Unknown or StartError
+	Message    string // the start error or the termination message
 	Log        []LogLine
-	Stopping   bool // SIGTERM was sent
+	Stopping   bool // SIGTERM has been sent
 	Exit       sim.EventID
 
 	runtime   *Runtime
-	process   *hardware.Process // a simulated component
-	shell     *hardware.Process // what the userland runs; nil: nothing
-	serving   bool              // a program in shell is a server
-	unpacked  bool              // the files of its image are there
-	proven    []string          // commands of probes that have succeeded by themselves
-	stdin     *program.Pipe     // of shell
+	process   *hardware.Process // the simulated component, such as kube-apiserver; nil for other containers
+	shell     *hardware.Process // the process that runs the container's command in the simulated userland; nil if there is none
+	serving   bool              // the container's command has started a long-running server
+	unpacked  bool              // the image's files have been written to disk
+	proven    []string          // exec probe commands that have already succeeded without depending on any external state
+	stdin     *program.Pipe     // the stdin of the shell process
 	scope     *sim.Scope
-	lost      bool                    // it ran when the machine lost power
-	waiters   []*sim.Future[struct{}] // for its end
-	readers   []*sim.Future[struct{}] // for more of its log
+	lost      bool                    // the container was running when the machine lost power
+	waiters   []*sim.Future[struct{}] // resolved when the container exits
+	readers   []*sim.Future[struct{}] // resolved when the log grows
 	pod       *podRecord
-	server    *hardware.Server // nil: nobody has connected yet
+	server    *hardware.Server // nil until the first client connects
 	sockets   *hardware.Sockets
 	meter     meter
-	ownAnswer func(*hardware.Call) bool // see Accompany; nil: there is none
+	ownAnswer func(*hardware.Call) bool // an optional request handler that overrides the default responses; see RunCompanion
 	image     images.Image
-	offered   *offer // nil: nobody has asked yet
+	offered   *offer // what the container serves; nil until first needed
 	last      lastAnswer
-	extended  bool               // a package manager has run in it
-	checkers  []hardware.Checker // are resumed when it is unpacked
+	extended  bool               // a package manager has run, so the container is assumed to have every program
+	checkers  []hardware.Checker // health checks to resume when the container's files are unpacked
 }
 
 const statusPrefix = "containerd://"
@@ -116,7 +119,8 @@ const statusPrefix = "containerd://"
 // LogLine is a line of a container's log.
 type LogLine = logs.Line
 
-// HasImage reports whether an image is on the machine: it is, unless the behaviour says that it takes time to pull.
+// HasImage reports whether an image is present on the machine. Images are present by default, unless they are missing
+// from the registry or the behavior specifies a pull time.
 func (r *Runtime) HasImage(image string, b Behaviour) bool {
 	return !b.lacks(image) && !r.missing(image) && (b.Pulls == 0 || r.images[image])
 }
@@ -125,13 +129,13 @@ func (r *Runtime) missing(image string) bool {
 	return r.options.Missing != nil && r.options.Missing(image)
 }
 
-// ErrPull is the error of a pull that finds no such image.
+// ErrPull returns the error for pulling an image that does not exist.
 func ErrPull(image string) error {
 	return fmt.Errorf("rpc error: code = NotFound desc = failed to pull and unpack image %q: "+
 		"failed to resolve reference %q: %s: not found", image, image, image)
 }
 
-// PullImage pulls an image; it returns how long that took.
+// PullImage pulls an image and returns how long the pull took.
 func (r *Runtime) PullImage(p *sim.Proc, image string, b Behaviour) (time.Duration, error) {
 	took := b.Pulls
 	if took == 0 || r.images[image] {
@@ -151,7 +155,7 @@ func (r *Runtime) PullImage(p *sim.Proc, image string, b Behaviour) (time.Durati
 	return took, err
 }
 
-// CreateContainer makes a container in a sandbox and returns its ID.
+// CreateContainer creates a container in a sandbox and returns it.
 func (r *Runtime) CreateContainer(p *sim.Proc, config Config) (*Container, error) {
 	c := &Container{Config: config, runtime: r, image: images.Find(config.Image, nil)}
 	err := r.invoke(p, r.draw(r.options.Timing.Create), func() error {
@@ -197,7 +201,8 @@ func (r *Runtime) StartContainer(p *sim.Proc, c *Container) error {
 	})
 }
 
-// lookPath looks for the container's program in its image, as runc does. Without a command it is the image's own.
+// lookPath checks that the container's command exists in its image, as runc does. The image's default entrypoint always
+// exists.
 func (r *Runtime) lookPath(c *Container) error {
 	if c.usesEntrypoint() {
 		return nil
@@ -209,7 +214,7 @@ func (r *Runtime) lookPath(c *Container) error {
 	return nil
 }
 
-// notStarted leaves a container as one that has ended (internal/cri/server/container_start.go, v2.1).
+// markStartFailed marks a container that could not be started as exited (internal/cri/server/container_start.go, v2.1).
 func (r *Runtime) notStarted(c *Container, err error) {
 	c.State = Exited
 	c.StartedAt = time.Unix(0, 0)
@@ -257,10 +262,11 @@ func (r *Runtime) start(c *Container) {
 	}
 }
 
-// rootDir is below which the files of containers lie that are on no volume. They go with the container.
+// rootDir is the host directory that holds each container's files outside of volumes. They are deleted with the
+// container.
 const rootDir = "/run/containerd/io.containerd.runtime.v2.task/k8s.io/"
 
-// lostPower ends all containers with the machine.
+// onPowerLoss marks all running containers as exited when the machine loses power.
 func (r *Runtime) lostPower() {
 	for _, pod := range r.order {
 		for _, c := range pod.containers {
@@ -275,7 +281,7 @@ func (r *Runtime) lostPower() {
 	}
 }
 
-// program finds the simulated component that the container is.
+// program returns the simulated component that the container runs, or nil if it is not one.
 func (r *Runtime) program(c *Container) (name string, program Program) {
 	if !c.HostNetwork || r.options.Programs == nil {
 		return "", nil
@@ -291,13 +297,13 @@ func (r *Runtime) program(c *Container) (name string, program Program) {
 	return name, r.options.Programs(name, c.Image)
 }
 
-// Program is the name of the program that the container runs.
+// Program returns the name of the program that the container runs.
 func (c *Container) Program() string { return c.runtime.programName(c) }
 
-// Machine is the name of the machine that the container runs on.
+// Machine returns the name of the machine that the container runs on.
 func (c *Container) Machine() string { return c.runtime.machine.Name }
 
-// After does something when the container has run on for a while.
+// After calls do after the duration d, unless the container exits first.
 func (c *Container) After(d time.Duration, do func()) { c.scope.After(d, "program", do) }
 
 func (r *Runtime) programName(c *Container) string {
@@ -316,7 +322,7 @@ func imageName(image string) string {
 	return name
 }
 
-// kill ends a container at once.
+// kill terminates a container immediately.
 func (r *Runtime) kill(c *Container, code int, why string) {
 	switch {
 	case c.process != nil:
@@ -328,7 +334,7 @@ func (r *Runtime) kill(c *Container, code int, why string) {
 	}
 }
 
-// ended records the exit of a container and tells those who wait.
+// recordExit records a container's exit and notifies everything that waits for it.
 func (r *Runtime) ended(c *Container, code int, reason string) {
 	if c.State != Running {
 		return
@@ -369,7 +375,8 @@ func (r *Runtime) ended(c *Container, code int, reason string) {
 
 func (c *Container) object() string { return "pod/" + c.Namespace + "/" + c.Pod }
 
-// StopContainer sends SIGTERM, waits until the container has ended, and sends SIGKILL when it has not within timeout.
+// StopContainer sends SIGTERM and waits for the container to exit. It sends SIGKILL if the container is still running
+// after timeout.
 func (r *Runtime) StopContainer(p *sim.Proc, c *Container, timeout time.Duration) error {
 	if r.daemon == nil {
 		return ErrUnavailable
@@ -381,7 +388,7 @@ func (r *Runtime) StopContainer(p *sim.Proc, c *Container, timeout time.Duration
 	exited := sim.NewFuture[struct{}]()
 	c.waiters = append(c.waiters, exited)
 	kill := r.daemon.Scope().After(timeout, "terminationGracePeriodSeconds", func() {
-		if !p.Ended() && !done.canceled { // the request ends with its caller
+		if !p.Ended() && !done.canceled { // the request is canceled if its caller has exited
 			r.kill(c, 137, "")
 		}
 	})
@@ -419,7 +426,7 @@ func (r *Runtime) terminate(c *Container) {
 	c.scope.After(after, "ContainerDied", func() { r.ended(c, 0, "") })
 }
 
-// RemoveContainer forgets a container that has ended.
+// RemoveContainer deletes a container, killing it first if it is still running.
 func (r *Runtime) RemoveContainer(p *sim.Proc, c *Container) error {
 	return r.invoke(p, time.Millisecond, func() error {
 		if c.State == Running {
@@ -431,11 +438,11 @@ func (r *Runtime) RemoveContainer(p *sim.Proc, c *Container) error {
 	})
 }
 
-// remove takes a container out of its pod, with its files and its log.
+// remove removes a container from its pod and deletes its files and log.
 func (c *Container) remove() {
 	c.runtime.machine.Disk().Remove(rootDir + c.ID)
 	if i := slices.Index(c.pod.containers, c); i >= 0 {
-		c.pod.containers = append(c.pod.containers[:i:i], c.pod.containers[i+1:]...) // others may be reading the old list
+		c.pod.containers = append(c.pod.containers[:i:i], c.pod.containers[i+1:]...) // copy the slice, because callers may still be iterating over the old one
 	}
 	c.removeLog()
 }

@@ -14,14 +14,14 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models the files and programs in a container: those of its volumes, of the table of images and of its annotation. An
-// unknown image has every program, and every file that its commands read, empty. Leaves out: what the programs of
-// images do, except for the userland, the network tools and a few fixed answers.
+// Models the files and programs in a container: those from its volumes, the image table and its annotation. An unknown
+// image is assumed to have every program, and an empty copy of every file that its commands read. Leaves out: the
+// behavior of an image's programs, except for basic shell utilities, network tools and a few canned responses.
 
-// Known reports whether the table or an annotation says what the container has.
+// ContentsKnown reports whether the image table or an annotation describes the container's contents.
 func (c *Container) Known() bool { return c.image.Entry != nil || c.Behaviour.Serves != nil }
 
-// imageFiles returns the paths of the files that the container has without its volumes.
+// imageFiles returns the paths of the container's files, excluding those on volumes.
 func (c *Container) imageFiles() (files []string) {
 	if c.image.Entry == nil {
 		files = []string{"/etc/os-release"}
@@ -35,11 +35,11 @@ func (c *Container) imageFiles() (files []string) {
 	return files
 }
 
-// devices are the machine's own in every container.
+// devices lists the device files that every container shares with the host.
 var devices = []string{"/dev/null", "/dev/zero", "/dev/random", "/dev/urandom", "/dev/stdin", "/dev/stdout",
 	"/dev/stderr"}
 
-// hostPath returns where a file of the container lies on the machine's disk.
+// hostPath maps a path in the container to its location on the machine's disk.
 func (c *Container) hostPath(file string) string {
 	if slices.Contains(devices, file) {
 		return file
@@ -47,20 +47,20 @@ func (c *Container) hostPath(file string) string {
 	return cmp.Or(hardware.HostPath(rootDir+c.ID, c.Mounts, file), "/")
 }
 
-// onVolume reports whether a path of the container lies on a volume.
+// onVolume reports whether a path in the container is on a volume.
 func (c *Container) onVolume(file string) bool {
 	return !strings.HasPrefix(c.hostPath(file), rootDir+c.ID)
 }
 
-// touchesVolume reports whether a volume replaces a directory, or something in it.
+// touchesVolume reports whether a volume is mounted at, above or below a directory.
 func (c *Container) touchesVolume(dir string) bool {
 	return slices.ContainsFunc(c.Mounts, func(m hardware.Mount) bool {
 		return strings.HasPrefix(m.Path+"/", dir+"/") || strings.HasPrefix(dir, path.Clean(m.Path)+"/")
 	})
 }
 
-// unpack writes the container's files to the machine's disk. Most containers never need that: it happens when a
-// command runs in one, or when it serves files of a volume.
+// unpack writes the container's files to the machine's disk. Most containers never need them, so this is deferred until
+// a command runs in the container or it serves files from a volume.
 func (c *Container) unpack() {
 	if c.unpacked {
 		return
@@ -74,15 +74,15 @@ func (c *Container) unpack() {
 		if !disk.Exists(m.Host) {
 			disk.MakeDir(m.Host)
 		}
-		if at := rootDir + c.ID + path.Clean(m.Path); disk.IsDir(m.Host) { // so that ls shows the mount point
+		if at := rootDir + c.ID + path.Clean(m.Path); disk.IsDir(m.Host) { // create the mount point so that ls shows it
 			disk.MakeDir(at)
 		} else {
-			_ = disk.WriteFile(at, nil) // on a full disk it is not listed
+			_ = disk.WriteFile(at, nil) // on a full disk, the mount point is simply not listed
 		}
 	}
 	for _, name := range c.imageFiles() {
 		if !c.onVolume(name) {
-			_ = disk.WriteFile(c.hostPath(name), []byte(c.fill(c.image.FileText(name), ""))) // lost on a full disk
+			_ = disk.WriteFile(c.hostPath(name), []byte(c.fill(c.image.FileText(name), ""))) // on a full disk, the file is simply missing
 		}
 	}
 	if c.Furnish != nil {
@@ -94,14 +94,15 @@ func (c *Container) unpack() {
 	c.checkers = nil
 }
 
-// lastWords is the message of a container that has ended: what it has left in a file, or the end of its log if it has
-// failed and the pod asks for that (getTerminationMessage in pkg/kubelet/kuberuntime/kuberuntime_container.go, v1.36).
+// terminationMessage returns the content of an exited container's termination message file. If that is empty, the
+// container failed and the pod asks for it, the end of the log is used instead (getTerminationMessage in
+// pkg/kubelet/kuberuntime/kuberuntime_container.go, v1.36).
 func (c *Container) lastWords() string {
 	const mostBytes, mostLines = 4096, 80
 	if !c.unpacked {
 		return ""
 	}
-	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(c.MessageFile)) // most containers write none
+	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(c.MessageFile)) // most containers do not write this file
 	if len(text) == 0 && c.ExitCode != 0 && c.MessageFromLog {
 		for _, line := range c.Log[max(len(c.Log)-mostLines, 0):] {
 			text = append(text, line.Text+"\n"...)
@@ -110,16 +111,17 @@ func (c *Container) lastWords() string {
 	return string(text[max(len(text)-mostBytes, 0):])
 }
 
-// Unpacked reports whether the container's files are on the disk, so that changes of its volumes can be seen.
+// Unpacked reports whether the container's files are on disk, in which case updates to its volumes are observable.
 func (c *Container) Unpacked() bool { return c.unpacked }
 
-// readers are programs that fail if a file is missing that they are to read; the last operand of copiers is written.
+// fileReaders are programs that fail if an operand does not exist. fileCopiers do so too, except for their last
+// operand, which is the destination.
 var (
 	readers = []string{"cat", "chmod", "chown", "head", "tail", "sed", "source", "."}
 	copiers = []string{"cp", "mv", "ln", "install"}
 )
 
-// withImageFiles returns a program that finds what it reads in an image of which ksim does not know the files.
+// withImageFiles wraps a program so that the files it reads are created on demand if the image's contents are unknown.
 func (c *Container) withImageFiles(p *program.Program) *program.Program {
 	copies := slices.Contains(copiers, p.Name)
 	if !copies && !slices.Contains(readers, p.Name) || c.Known() {
@@ -142,49 +144,51 @@ func (c *Container) withImageFiles(p *program.Program) *program.Program {
 	return &found
 }
 
-// transient are directories in which an image has nothing.
+// emptyImageDirs lists the directories in which images contain no files.
 var transient = []string{"/tmp/", "/run/", "/var/run/", "/proc/", "/dev/"}
 
-// invent makes a file of the image, or a directory, if there is none and the path is one that images fill.
+// createPlaceholder creates an empty file or directory at name, if nothing exists there and an image could plausibly
+// contain that path.
 func (c *Container) invent(name string, dir bool) {
 	disk, at := c.runtime.machine.Disk(), c.hostPath(path.Clean(name))
 	written := func(of string) bool { return strings.HasPrefix(name, of) }
 	switch {
 	case !strings.HasPrefix(name, "/"), slices.ContainsFunc(transient, written), disk.Exists(at), disk.IsDir(at):
-	case c.onVolume(name): // a volume has what somebody has written
+	case c.onVolume(name): // a volume contains only what has been written to it
 	case dir:
 		disk.MakeDir(at)
 	default:
-		_ = disk.WriteFile(at, nil) // on a full disk it is missing
+		_ = disk.WriteFile(at, nil) // on a full disk, the file stays missing
 	}
 }
 
-// own are the programs that only containers have.
+// containerOnlyPrograms lists the programs that are implemented specifically for containers.
 var own = []string{"chroot", "ps"}
 
-// simulated reports whether ksim has a program that containers can run.
+// isSimulated reports whether ksim implements the named program for containers.
 func (c *Container) simulated(name string) bool {
 	name = path.Base(name)
 	return userland.Find(c.runtime.kernel, name) != nil || slices.Contains(Network(), name) || slices.Contains(own, name)
 }
 
-// Plays reports whether ksim runs a command in the container: the container has the program, and ksim has it too.
+// CanSimulate reports whether ksim can run a command in the container: it must be a script, or a program that the
+// container has and ksim implements.
 func (c *Container) Plays(argv []string) bool {
 	return c.simulated(argv[0]) && c.has(argv[0]) || c.isScript(argv[0])
 }
 
-// isScript reports whether a path leads to a script on a volume, or to one that a command has written.
+// isScript reports whether a path refers to a shell script on a volume or written by a command.
 func (c *Container) isScript(name string) bool {
 	if !path.IsAbs(name) || !c.unpacked && !c.onVolume(name) {
 		return false
 	}
 	c.unpack()
-	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(name)) // a missing file is no script
+	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(name)) // a missing file is not a script
 	first, _, _ := strings.Cut(string(text), "\n")
 	return strings.HasPrefix(first, "#!") && slices.ContainsFunc(strings.Fields(first), isShell)
 }
 
-// has reports whether the container has a program, as far as that is known.
+// hasProgram reports whether the container has a program. It returns true if the container's contents are unknown.
 func (c *Container) has(name string) bool {
 	utility := userland.Find(c.runtime.kernel, path.Base(name)) != nil || isShell(name) && c.image.Entry == nil
 	switch described := c.Behaviour.Serves; {
@@ -193,13 +197,13 @@ func (c *Container) has(name string) bool {
 	case !images.InBinDir(name) && (c.onVolume(path.Join("/", c.Dir, name)) || c.onVolume(name) ||
 		c.runtime.machine.Disk().Exists(c.hostPath(name))):
 		return true
-	case c.image.Entry == nil: // the annotation does not have to name the command of the container, or the usual tools
+	case c.image.Entry == nil: // an annotation need not list the container's own command or the common tools
 		return utility || slices.Contains(Network(), path.Base(name)) || len(c.Argv) > 0 && c.Argv[0] == name
 	}
 	return c.image.Has(name, utility)
 }
 
-// NotFound returns what runc says of a program that the container does not have, nil if it has it.
+// CheckExecutable returns runc's error for a program that the container does not have, or nil if it has the program.
 func (c *Container) NotFound(name string) error {
 	switch {
 	case c.has(name):
@@ -214,13 +218,14 @@ type notFound struct{ name, why string }
 
 func (e *notFound) Error() string { return `exec: "` + e.name + `": ` + e.why }
 
-// builtin reports whether a shell has a command even if the image has no such program.
+// isBuiltin reports whether name is a shell builtin, which is available even if the image has no such program.
 func builtin(name string) bool {
 	return slices.Contains([]string{"echo", "printf", "cd", "pwd", "exit", "true", "false"}, name) ||
 		slices.ContainsFunc(bash.Builtins(), func(p *program.Program) bool { return p.Name == name })
 }
 
-// find returns a program of the container, nil if it has none of that name. One that ksim does not have is replaced.
+// find returns the container's program with the given name, or nil if it has none. If ksim does not implement the
+// program, replacement runs in its place.
 func (c *Container) find(name string, replacement func(*program.Call) int) *program.Program {
 	if !c.has(name) && !builtin(name) {
 		return nil
@@ -251,10 +256,10 @@ func (c *Container) find(name string, replacement func(*program.Call) int) *prog
 	return &program.Program{Name: name, Run: replacement}
 }
 
-// Find returns a program for a command that runs beside the container's own, nil if it has none of that name.
+// Find returns the program for an exec or probe command, or nil if the container has no program with that name.
 func (c *Container) Find(name string) *program.Program { return c.find(name, c.client) }
 
-// findOwn is Find for the container's own command.
+// findForMainCommand is like Find, but for programs started by the container's main command.
 func (c *Container) findOwn(name string) *program.Program {
 	found := c.find(name, c.foreign)
 	if name != "nc" || found == nil {
@@ -268,15 +273,15 @@ func (c *Container) findOwn(name string) *program.Program {
 	}}
 }
 
-// listens reports whether nc is asked to listen.
+// isNetcatListener reports whether argv runs nc in listen mode.
 func listens(argv []string) bool {
 	return path.Base(argv[0]) == "nc" && slices.ContainsFunc(argv, func(word string) bool {
 		return strings.HasPrefix(word, "-") && strings.Contains(word, "l")
 	})
 }
 
-// client replaces a program that ksim does not have with one that asks the container's server, as pg_isready does. It
-// succeeds unless the server does not answer.
+// runClientStub stands in for an unimplemented program by treating it as a client of the container's server, like
+// pg_isready. It succeeds unless the server is unresponsive.
 func (c *Container) client(call *program.Call) int {
 	name, last := path.Base(call.Args[0]), strings.ToLower(call.Args[len(call.Args)-1])
 	if c.State == Running && !c.AnswersLiveness(call.Proc.Now()) {
@@ -292,7 +297,8 @@ func (c *Container) client(call *program.Call) int {
 	return call.Failf(0, "(ksim does not run %s: it prints nothing and succeeds)", name)
 }
 
-// installs reports whether a command installs packages; the container then has every program.
+// recordPackageInstall reports whether a command installs packages. If so, the container is assumed to have every
+// program from then on.
 func (c *Container) installs(argv []string) bool {
 	manager := slices.Contains([]string{"apt", "apt-get", "apk", "yum", "dnf", "microdnf"}, path.Base(argv[0]))
 	installs := manager && (slices.Contains(argv, "install") || slices.Contains(argv, "add"))
@@ -300,8 +306,8 @@ func (c *Container) installs(argv []string) bool {
 	return installs
 }
 
-// foreign replaces a program of the container's own command that ksim does not have. In a container that has to end, it
-// ends after a while. Otherwise it is a server, unless the table knows it as a tool.
+// runUnsimulated stands in for an unimplemented program in the container's main command. In a container that runs to
+// completion, it exits after a fixed time. Otherwise it acts as a server, unless the image table lists it as a tool.
 func (c *Container) foreign(call *program.Call) int {
 	if c.runtime.options.Unplayed != nil {
 		c.runtime.options.Unplayed(c)
@@ -319,17 +325,17 @@ func (c *Container) foreign(call *program.Call) int {
 	return c.serve(call)
 }
 
-// serve makes a command of the container's script its server, which runs until it is stopped.
+// serve turns a command in the container's script into its server, which runs until the container is stopped.
 func (c *Container) serve(call *program.Call) int {
 	c.serving = true
 	c.offered = c.offerOf(call.Args)
 	c.last = lastAnswer{}
 	c.runtime.notify(c.PodUID)
-	_, _ = sim.NewFuture[bool]().Await(call.Proc, sim.Forever) // until it is ended
+	_, _ = sim.NewFuture[bool]().Await(call.Proc, sim.Forever) // block until the process is killed
 	return 0
 }
 
-// listMounts is mount without arguments.
+// listMounts implements the mount command without arguments.
 func (c *Container) listMounts(call *program.Call) int {
 	if len(call.Args) > 1 {
 		return c.client(call)

@@ -1,14 +1,16 @@
-// Package containerd models a machine's container runtime: pod sandboxes, containers and images behind the verbs of
-// the CRI.
+// Package containerd models a machine's container runtime: pod sandboxes, containers and images, accessed through CRI
+// calls.
 //
-// It leaves out cgroups, namespaces and the network plugin beyond handing out addresses. A container is a script, a
-// server that the table of package images or its Behaviour describes, or a simulated program such as kube-apiserver.
+// It leaves out cgroups, namespaces, and everything in the network plugin except address allocation. A container runs a
+// script, a server described by the table in package images or by its Behavior, or a simulated program such as
+// kube-apiserver.
 //
-// What always holds: containers belong to the machine, so that they outlive the kubelet and containerd itself but not
-// the machine; after a power loss those that ran are found exited 255, "Unknown"; without the daemon every verb
-// fails; a container ends once, and whoever subscribed is told when it starts and ends.
+// Containers belong to the machine: they outlive the kubelet and containerd itself, but not the machine. After a power
+// loss, those that were running are reported with exit code 255 and reason "Unknown". Every CRI call fails while the
+// daemon is down. A container exits only once, and subscribers are notified when it starts and exits.
 //
-// The verbs are for processes (they take virtual time); containers are driven by callbacks in scopes of the machine.
+// CRI calls take virtual time and must be made from a simulated process. Containers themselves are driven by callbacks
+// in the machine's scopes.
 //
-// Start reading at Runtime, then Runtime.StartContainer, then userland.go, offer.go and contents.go.
+// Start reading at Runtime and Runtime.StartContainer, then userland.go, offer.go and contents.go.
 package containerd

@@ -8,21 +8,23 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the log files of containers: containerd's log format and the kubelet's names for them
-// (internal/cri/io/logger.go, v2.1; pkg/kubelet/kuberuntime/legacy.go, v1.36). Leaves out: rotation; links are files.
+// Models the log files of containers: containerd's log format and the kubelet's file names (internal/cri/io/logger.go,
+// v2.1; pkg/kubelet/kuberuntime/legacy.go, v1.36). Leaves out: log rotation and symbolic links, which are regular files
+// here.
 
 const podLogs = "/var/log/pods/"
 
-// logFile is the log of a container, put together when somebody reads it.
+// logFile is a container's log file, rendered on demand when it is read.
 type logFile struct{ of *Container }
 
-// Size returns the length in bytes.
+// Size returns the length of the log file in bytes.
 func (f logFile) Size() int64 { return f.Now().Size() }
 
-// Now returns the text: time, stream, F for a full line or P for a part, and the line.
+// Now returns the file's current content. Each line has a timestamp, the stream, a tag (F for a full line, P for a
+// partial one) and the text.
 func (f logFile) Now() hardware.Content {
 	stream := "stdout"
-	if f.of.process != nil { // Kubernetes' own programs
+	if f.of.process != nil { // Kubernetes components log to stderr
 		stream = "stderr"
 	}
 	var text []byte
@@ -36,23 +38,23 @@ func (f logFile) Now() hardware.Content {
 	return hardware.Bytes(text)
 }
 
-// logDir is where the logs of a container's pod lie.
+// logDir returns the log directory of the container's pod.
 func (c *Container) logDir() string {
 	return podLogs + c.Namespace + "_" + c.Pod + "_" + string(c.PodUID)
 }
 
-// logLink is the name that the kubelet gives the log besides.
+// logLink returns the path of the kubelet's legacy symlink to the container's log.
 func (c *Container) logLink() string {
 	return "/var/log/containers/" + c.Pod + "_" + c.Namespace + "_" + c.Name + "-" + c.ID + ".log"
 }
 
 func (c *Container) openLog() {
 	disk := c.runtime.machine.Disk()
-	_ = disk.WriteSync(fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt), logFile{c}) // lost on a full disk
+	_ = disk.WriteSync(fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt), logFile{c}) // on a full disk, the log file is not created
 	_ = disk.WriteSync(c.logLink(), logFile{c})
 }
 
-// removeLog removes the log of a container, and the directory with that of its pod's last one.
+// removeLog deletes a container's log, and the pod's log directory if no containers remain.
 func (c *Container) removeLog() {
 	disk := c.runtime.machine.Disk()
 	disk.Remove(c.logLink())
@@ -62,22 +64,21 @@ func (c *Container) removeLog() {
 	}
 }
 
-// LogPart is a part of a log that is followed, as a kubelet answers. To get the next one, its Run and Seen are sent
-// back.
+// LogChunk is one kubelet response for a followed log. The client sends back Run and Seen to get the next chunk.
 type LogPart struct {
-	Run   string // the ID of the container
-	Seen  int    // lines of the log so far
+	Run   string // the ID of the container that wrote the log
+	Seen  int    // the number of log lines delivered so far
 	Text  string
-	Ended bool // nothing comes any more
+	Ended bool // the log is complete
 }
 
-// Await waits until the log has more than seen lines or the container has ended, at most that long.
+// WaitForLog blocks until the log has more than seen lines, the container exits, or timeout expires.
 func (c *Container) Await(p *sim.Proc, seen int, within time.Duration) {
-	const look = time.Second // components write elsewhere
+	const look = time.Second // poll, because simulated components log without waking readers
 	for began := p.Now(); c.State == Running && len(c.Logged()) <= seen && p.Now().Sub(began) < within; {
 		more := sim.NewFuture[struct{}]()
 		c.readers = append(c.readers, more)
-		_, _ = more.Await(p, look) // either way it looks again
+		_, _ = more.Await(p, look) // the loop checks again after a wakeup or a timeout
 	}
 }
 

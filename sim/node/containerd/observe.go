@@ -10,18 +10,18 @@ import (
 	"ksim/sim/node/logs"
 )
 
-// View is what an observer sees of a container: the latest run of each container of each pod.
+// ContainerSummary describes the latest run of one of a pod's containers, for observers of the simulation.
 type View struct {
 	Pod, Namespace, Name string
 	Running              bool
 	Restarts             int
 }
 
-// Containers goes over the containers of the machine, in the order in which their pods were first run.
+// Containers iterates over the machine's containers, in the order in which their pods were first started.
 func (r *Runtime) Containers() iter.Seq[View] {
 	return func(yield func(View) bool) {
 		for _, pod := range r.order {
-			for i, c := range pod.containers { // newest first
+			for i, c := range pod.containers { // the containers are ordered newest first
 				again := slices.ContainsFunc(pod.containers[:i], func(newer *Container) bool { return newer.Name == c.Name })
 				if !again && !yield(View{c.Pod, c.Namespace, c.Name, c.State == Running, c.Attempt}) {
 					return
@@ -31,7 +31,7 @@ func (r *Runtime) Containers() iter.Seq[View] {
 	}
 }
 
-// All returns the containers that the runtime knows, newest first within each pod, for crictl and kubectl logs.
+// All returns every container that the runtime knows, newest first within each pod. It backs crictl and kubectl logs.
 func (r *Runtime) All() []*Container {
 	var all []*Container
 	for _, pod := range r.order {
@@ -40,7 +40,7 @@ func (r *Runtime) All() []*Container {
 	return all
 }
 
-// Sandboxes returns the sandboxes that the runtime knows, newest first within each pod.
+// Sandboxes returns every sandbox that the runtime knows, newest first within each pod.
 func (r *Runtime) Sandboxes() []*Sandbox {
 	var all []*Sandbox
 	for _, pod := range r.order {
@@ -49,7 +49,8 @@ func (r *Runtime) Sandboxes() []*Sandbox {
 	return all
 }
 
-// Find returns the newest container of a pod by name, "" meaning its only or first one; nil if there is none.
+// Find returns the newest container with the given name in a pod, or nil if there is none. An empty name matches any
+// container.
 func (r *Runtime) Find(namespace, pod, name string) *Container {
 	for _, record := range r.order {
 		for _, c := range record.containers {
@@ -61,7 +62,7 @@ func (r *Runtime) Find(namespace, pod, name string) *Container {
 	return nil
 }
 
-// Crash kills the running containers of a pod from outside, as a fault does; it reports whether any ran.
+// Crash kills a pod's running containers as an injected fault, and reports whether any were running.
 func (r *Runtime) Crash(namespace, pod string) bool {
 	found := false
 	for _, record := range r.order {
@@ -75,18 +76,19 @@ func (r *Runtime) Crash(namespace, pod string) bool {
 	return found
 }
 
-// Answers reports whether a server answers at time t what a readiness probe asks.
+// IsReadyAt reports whether the container's server would pass a readiness probe at time t.
 func (c *Container) Answers(t sim.Time) bool {
 	return c.State == Running && t.Sub(c.Started) >= c.Behaviour.Ready
 }
 
-// AnswersLiveness reports whether a server answers at time t what a liveness probe asks.
+// IsLiveAt reports whether the container's server would pass a liveness probe at time t.
 func (c *Container) AnswersLiveness(t sim.Time) bool {
 	up := t.Sub(c.Started)
 	return c.State == Running && up >= c.Behaviour.Ready && (c.Behaviour.Healthy == 0 || up < c.Behaviour.Healthy)
 }
 
-// NextChange returns when, after t, Answers or AnswersLiveness may change by itself; ok is false when never.
+// NextChange returns the first time after t at which the result of IsReadyAt or IsLiveAt may change by itself. ok is
+// false if there is no such time.
 func (c *Container) NextChange(t sim.Time) (at sim.Time, ok bool) {
 	for _, d := range []time.Duration{c.Behaviour.Ready, c.Behaviour.Healthy, c.offer().entry.Sick} {
 		if when := c.Started.Add(d); d > 0 && when > t && (!ok || when < at) {
@@ -96,10 +98,10 @@ func (c *Container) NextChange(t sim.Time) (at sim.Time, ok bool) {
 	return at, ok
 }
 
-// Process returns the process of a simulated component, nil for anything else.
+// Process returns the container's process if it runs a simulated component, and nil otherwise.
 func (c *Container) Process() *hardware.Process { return c.process }
 
-// Logged returns what the container has written so far.
+// LogLines returns the container's log so far.
 func (c *Container) Logged() []LogLine {
 	if c.process == nil {
 		c.logStart()

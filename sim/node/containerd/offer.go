@@ -11,21 +11,21 @@ import (
 	"ksim/sim/node/containerd/images"
 )
 
-// Models what a container's server offers: the ports and pages of its image and of its annotation. If ksim knows
-// neither, or the pod replaces the server's configuration, it answers every path of the ports that the pod names.
-// Leaves out: methods other than GET, TLS, what servers log.
+// Models what a container's server serves: the ports and pages defined by its image and its annotation. If ksim knows
+// neither, or the pod replaces the server's configuration, the server responds to every path on the ports that the pod
+// declares. Leaves out: HTTP methods other than GET, TLS, and server logs.
 
-// offer is what the server of a container listens on and answers. Probes, Services and commands all read it.
+// serverSpec describes the ports and paths that a container's server serves. Probes, Services and commands all use it.
 type offer struct {
 	images.Serves
-	entry   *images.Entry // of the table; empty if the container runs another program
+	entry   *images.Entry // the image table entry; empty if the container runs a different program
 	argv    []string
-	root    string // the directory that it serves; "": none
-	guessed bool   // it answers every path
+	root    string // the document root; "" if the server serves no files
+	guessed bool   // the server's paths are unknown, so it responds to all of them
 	anyPort bool
 }
 
-// offer returns what the container serves.
+// serverSpec returns what the container serves, computing it on first use.
 func (c *Container) offer() *offer {
 	if c.offered == nil {
 		c.offered = c.offerOf(c.Argv)
@@ -33,7 +33,7 @@ func (c *Container) offer() *offer {
 	return c.offered
 }
 
-// offerOf finds out what a command serves in the container.
+// serverSpecFor determines what the given command would serve in the container.
 func (c *Container) offerOf(argv []string) *offer {
 	o := &offer{entry: &images.Entry{}, argv: argv}
 	image, described := images.Find(c.Image, argv), c.Behaviour.Serves
@@ -67,7 +67,7 @@ func (c *Container) offerOf(argv []string) *offer {
 	return o
 }
 
-// runsServerOf reports whether a command starts the server that the table describes.
+// runsServerOf reports whether a command starts the server that the image table describes.
 func (c *Container) runsServerOf(image images.Image, argv []string) bool {
 	if len(argv) > 0 && images.Lists(image.Servers, argv[0]) {
 		return true
@@ -75,19 +75,20 @@ func (c *Container) runsServerOf(image images.Image, argv []string) bool {
 	return c.shell == nil && !image.Shell && c.usesEntrypoint()
 }
 
-// usesEntrypoint reports whether the container starts its image's own program, perhaps with arguments.
+// usesEntrypoint reports whether the container runs its image's default entrypoint, with or without arguments.
 func (c *Container) usesEntrypoint() bool {
 	return len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || c.ArgsOnly && (c.image.Entry == nil || !c.image.Shell)
 }
 
-// reconfigured reports whether the pod gives a known server a configuration of its own, which ksim does not read.
+// hasCustomConfig reports whether the pod gives a known server its own configuration, which ksim does not parse.
 func (c *Container) reconfigured(e *images.Entry) bool {
 	command := strings.Join(c.Argv, " ")
 	return strings.Contains(command, ".conf") || strings.Contains(command, "--config") ||
 		slices.ContainsFunc(e.Config, func(dir string) bool { return c.touchesVolume(dir) || strings.Contains(command, dir) })
 }
 
-// setting returns the value of the first of some options (-name) or variables ($NAME) that is set, "" if none is.
+// setting returns the value of the first of the named flags (-name) or environment variables ($NAME) that is set, or
+// "".
 func (c *Container) setting(argv []string, names ...string) string {
 	for _, name := range names {
 		if variable, ok := strings.CutPrefix(name, "$"); ok && c.Variables != nil && c.Variables()[variable] != "" {
@@ -107,13 +108,13 @@ func (c *Container) setting(argv []string, names ...string) string {
 	return ""
 }
 
-// listensOn reports whether the server has a port. named is false if ksim only assumes that.
+// listensOn reports whether the server listens on a port. declared is false if ksim only assumes that it does.
 func (o *offer) listensOn(port int, udp bool) (listens, named bool) {
 	named = udp && slices.Contains(o.UDP, port) || !udp && slices.Contains(o.TCP, port)
 	return named || o.anyPort, named
 }
 
-// Speaks reports whether the container's server may speak a protocol: http, https or grpc.
+// SupportsProtocol reports whether the container's server may support a protocol: http, https or grpc.
 func (c *Container) Speaks(protocol string) bool {
 	o := c.offer()
 	if o.entry.Name == "" || o.guessed || c.Behaviour.Serves != nil {
@@ -122,17 +123,17 @@ func (c *Container) Speaks(protocol string) bool {
 	return slices.Contains(o.entry.Speaks, protocol) || o.entry.Speaks == nil && protocol == "http"
 }
 
-// Page is what a server answers to a GET: it is a hardware.HTTPAnswer.
+// Page is a server's response to a GET request. It implements hardware.HTTPAnswer.
 type Page struct {
-	Status  int // 0: the server does not speak HTTP, and closes the connection
+	Status  int // the HTTP status; 0 if the server does not speak HTTP and closes the connection
 	Body    string
-	Type    string // of its content; "": there is none
-	Server  string // as the header of that name has it; "": none
-	Unknown string // the image, if ksim only assumes the answer
-	From    string // the name of the image that answers, without registry and tag: people see which application it is
+	Type    string // the Content-Type header; "" if there is none
+	Server  string // the Server header; "" if there is none
+	Unknown string // the image name if ksim only assumes this response; "" otherwise
+	From    string // the responding image's name without registry and tag, which shows users which application answered
 }
 
-// HTTPStatus returns the page.
+// HTTPStatus returns the page's status code and body.
 func (p *Page) HTTPStatus() (status int, body string) { return p.Status, p.Body }
 
 const (
@@ -140,15 +141,16 @@ const (
 	htmlText  = "text/html"
 )
 
-// lastAnswer is the page that a container has sent last. A traffic probe asks for the same path many times a second.
+// responseCache holds the last page that a container served. A traffic probe requests the same path many times per
+// second.
 type lastAnswer struct {
 	path string
 	page *Page
-	file string // the page is valid while the machine has no such file; "": it depends on no file
-	once bool   // the page cannot be sent again
+	file string // the cached page is valid only while this host file does not exist; "" if it depends on no file
+	once bool   // the page must be rendered again for each request
 }
 
-// Get returns the answer to a GET of a path. Nobody may change it.
+// Get returns the response to a GET request for a path. The caller must not modify it.
 func (c *Container) Get(asked string) *Page {
 	if last := &c.last; last.page != nil && last.path == asked && !last.once {
 		if _, err := c.runtime.machine.Disk().Read(last.file); err != nil {
@@ -188,7 +190,7 @@ func (c *Container) page(asked string) *Page {
 	return &Page{Status: 404, Type: plainText, Body: "404 page not found\n"}
 }
 
-// servedFile is the answer of a server for files, nil if it has no such file.
+// servedFile returns a static file server's response, or nil if the file does not exist.
 func (c *Container) servedFile(root, file string) *Page {
 	at := path.Join("/", root, file)
 	index := strings.HasSuffix(file, "/")
@@ -208,14 +210,14 @@ func (c *Container) servedFile(root, file string) *Page {
 		c.last.once = true
 		kind := map[string]string{".html": htmlText, ".json": "application/json", ".txt": "text/plain"}[path.Ext(at)]
 		return &Page{Status: 200, Type: kind, Body: string(text)}
-	case file == "/" && missing == "nginx-404" && !c.offer().guessed: // nginx does not list a directory
+	case file == "/" && missing == "nginx-404" && !c.offer().guessed: // nginx does not list directories
 		return &Page{Status: 403, Type: htmlText,
 			Body: strings.ReplaceAll(c.fill(images.Text(missing), ""), "404 Not Found", "403 Forbidden")}
 	}
 	return nil
 }
 
-// netexec is the test server of Kubernetes' own tests (test/images/agnhost/netexec, v1.36).
+// netexec emulates the HTTP server that Kubernetes uses in its e2e tests (test/images/agnhost/netexec, v1.36).
 func (c *Container) netexec(file, query string) *Page {
 	page := &Page{Status: 200, Type: plainText}
 	switch file {
@@ -231,7 +233,7 @@ func (c *Container) netexec(file, query string) *Page {
 	return page
 }
 
-// fill replaces the names in braces in a text of the table.
+// expandPlaceholders substitutes placeholders such as {pod} in a text from the image table.
 func (c *Container) fill(text, asked string) string {
 	if !strings.Contains(text, "{") || c.image.Entry == nil {
 		return text
@@ -249,8 +251,8 @@ func (c *Container) fill(text, asked string) string {
 		"{text}", cmp.Or(c.setting(c.Argv, "-text"), "hello-world")).Replace(text)
 }
 
-// Steady reports whether the container's answers change only at NextChange. If a command may change them later, the
-// checker is resumed then.
+// HasStableResponses reports whether the container's responses change only at NextChange. If a later command could
+// change them, checker is resumed at that point.
 func (c *Container) Steady(checker hardware.Checker) bool {
 	if c.offer().root == "" {
 		return true

@@ -10,23 +10,23 @@ import (
 	"ksim/sim/node/containerd/images"
 )
 
-// Registry records what a cluster knows about its images. All runtimes of the cluster share it. The zero Registry is
+// Registry records what a cluster knows about its images. All runtimes in the cluster share it. The zero Registry is
 // empty and ready to use.
 type Registry struct {
-	// annotations are the behaviour annotations with which each image has run, by image name. "" stands for a pod
-	// without one.
+	// annotations maps an image name to the behavior annotations that the image has run with. "" stands for a pod without
+	// an annotation.
 	annotations map[string][]string
 	frozen      bool
-	warned      map[string]bool // repositories that the user has been warned about
+	warned      map[string]bool // the image repositories that the user has already been warned about
 }
 
-// Freeze makes images keep the behaviour that they have had so far, whatever annotations later pods have.
+// Freeze makes images keep the behavior that they have had so far, regardless of the annotations on later pods.
 //
-// An annotation describes a program that ksim does not run. In a real cluster, writing an annotation cannot change how
-// long a program takes to start, or which images a registry lacks. Drills freeze the registry for that reason.
+// An annotation describes a program that ksim does not run. In a real cluster, editing an annotation cannot change how
+// long a program takes to start or which images a registry lacks, so drills freeze the registry.
 func (r *Registry) Freeze() { r.frozen = true }
 
-// FirstWarning reports whether the user has not been warned about an image yet, and records the warning.
+// FirstWarning records a warning about an image, and reports whether it is the first one for that image.
 func (r *Registry) FirstWarning(image string) bool {
 	name := images.Find(image, nil).Repository
 	if r.warned[name] {
@@ -39,10 +39,10 @@ func (r *Registry) FirstWarning(image string) bool {
 	return true
 }
 
-// Behaviour returns what a container of a pod does. Its error says what is wrong with the annotation.
+// Behavior returns the behavior of one of a pod's containers, or an error if its annotation is invalid.
 func (r *Runtime) Behaviour(pod *corev1.Pod, c *corev1.Container) (Behaviour, error) {
 	text := pod.Annotations[AnnotationPrefix+c.Name]
-	if pod.Namespace == metav1.NamespaceSystem { // kubeadm's own
+	if pod.Namespace == metav1.NamespaceSystem { // pods in kube-system are exempt from Freeze
 		return BehaviourOf(pod.Annotations, c.Name)
 	}
 	registry := r.options.Registry

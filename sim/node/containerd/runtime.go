@@ -16,110 +16,111 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models containerd 2.x behind the CRI (runtime.v1): sandboxes, containers, images, their states and delays. Leaves
-// out: layers, snapshots, checkpoints, metrics, streaming.
+// Models containerd 2.x as seen through the CRI (runtime.v1): sandboxes, containers and images, with their states and
+// latencies. Leaves out: layers, snapshots, checkpoints, metrics and streaming.
 
-// Program is a simulated component that a container may run, such as kube-apiserver. It is the main function of a
-// process of the machine; the end of the process is the end of the container. argv is without the program's name.
+// Program is the main function of a simulated component that a container can run, such as kube-apiserver. It runs as a
+// process of the machine, and the container exits when that process does. argv excludes the program name.
 type Program func(p *hardware.Process, argv []string)
 
-// Timing says how long the verbs take. Each is drawn uniformly from [Min, Max].
+// Timing holds the latencies of CRI calls. Each latency is drawn uniformly from its range.
 type Timing struct {
 	Sandbox, Create, Start, Stop, Pull Span
 }
 
-// Tools are programs that containers have beside the userland, as curl.
+// Tools provides the programs, such as curl, that containers have in addition to the basic shell utilities.
 type Tools struct {
-	Find      func(name string) *program.Program // nil for a name that is none; nil: there are none
-	OfMachine func(name string) *program.Program // the machine's own, for chroot
-	Host      program.Host                       // what these want of the cluster
+	Find      func(name string) *program.Program // looks up a tool, returning nil for an unknown name; may itself be nil
+	OfMachine func(name string) *program.Program // looks up a program of the host, for chroot
+	Host      program.Host                       // the tools' interface to the cluster
 }
 
-// Span is a range of durations.
+// DurationRange is a range of durations from Min to Max.
 type Span struct{ Min, Max time.Duration }
 
-// DefaultTiming follows the runtime of the recorded kubelets (truth/kubelet: a start takes 0.05 s); a real one with a
-// network plugin takes some tenths of a second for a sandbox.
+// DefaultTiming returns latencies that match the runtime of the recorded kubelets (truth/kubelet: a start takes 0.05s).
+// A real runtime with a network plugin takes a few tenths of a second to create a sandbox.
 func DefaultTiming() Timing {
 	return Timing{
 		Sandbox: Span{8 * time.Millisecond, 20 * time.Millisecond},
 		Create:  Span{2 * time.Millisecond, 6 * time.Millisecond},
 		Start:   Span{45 * time.Millisecond, 60 * time.Millisecond},
-		// chosen: a server that closes its listeners and leaves.
+		// An estimate for a server that closes its listeners and exits; not measured.
 		Stop: Span{20 * time.Millisecond, 120 * time.Millisecond},
-		// chosen: asking the registry for the digest of an image that is there (imagePullPolicy Always).
+		// An estimate for resolving the digest of an image that is already present (imagePullPolicy Always); not measured.
 		Pull: Span{200 * time.Millisecond, 600 * time.Millisecond},
 	}
 }
 
-// Options says what a runtime is made for.
+// Options configure a Runtime.
 type Options struct {
-	// Programs returns the simulated component that a container runs, by the base name of its command or image; nil: it
-	// is something else.
+	// Programs looks up the simulated component that a container runs, by the base name of its command or image. It
+	// returns nil for any other program.
 	Programs func(name, image string) Program
-	// Entrypoint is Programs for a component that is started with arguments alone, and reads the variables of its
-	// container; its name is that of its image.
+	// Entrypoint is like Programs, but for components that are started with arguments only and read the container's
+	// environment. name is the image's base name.
 	Entrypoint func(name string, c *Container) Program
-	// Registry is shared by the runtimes of a cluster. If it is nil, the runtime gets one of its own.
+	// Registry is shared by all runtimes in a cluster. If it is nil, the runtime creates its own.
 	Registry *Registry
-	// Missing reports an image that no registry has; nil: there is none.
+	// IsImageMissing reports whether an image is absent from every registry. If it is nil, all images exist.
 	Missing func(image string) bool
-	Tools   *Tools // nil: there are none
-	// Unplayed is called when a container starts whose program is not played; nil: it is no matter.
+	Tools   *Tools // additional programs for containers; may be nil
+	// OnUnsimulated, if not nil, is called when a container starts a program that ksim does not simulate.
 	Unplayed func(*Container)
-	PodCIDR  string // of the pods of this machine, as 10.244.1.0/24
-	Timing   Timing // zero: DefaultTiming
-	OnChange func() // called when what an observer can see has changed
+	PodCIDR  string // the address range for this machine's pods, such as 10.244.1.0/24
+	Timing   Timing // the zero value means DefaultTiming
+	OnChange func() // called whenever the runtime's observable state changes
 }
 
-// Errors of the verbs, as the kubelet's client words them.
+// Errors returned by CRI calls, worded as the kubelet's gRPC client reports them.
 var (
-	// ErrUnavailable is the answer when nobody listens on the socket.
+	// ErrUnavailable is returned when nothing listens on containerd's socket.
 	ErrUnavailable = errors.New(`rpc error: code = Unavailable desc = connection error: ` +
 		`desc = "transport: Error while dialing: dial unix /run/containerd/containerd.sock: connect: connection refused"`)
-	// ErrEOF is the answer to a call that was under way when containerd ended.
+	// ErrEOF is returned for a call that was in flight when containerd exited.
 	ErrEOF = errors.New("rpc error: code = Unavailable desc = error reading from server: EOF")
-	// ErrDeadline is the answer when containerd did not answer in time.
+	// ErrDeadline is returned when containerd does not respond in time.
 	ErrDeadline = errors.New("rpc error: code = DeadlineExceeded desc = context deadline exceeded")
-	// ErrCanceled is the answer to a caller that was canceled.
+	// ErrCanceled is returned when the caller was canceled.
 	ErrCanceled = errors.New("rpc error: code = Canceled desc = context canceled")
-	// ErrNotFound is the answer for a sandbox or container that is not there.
+	// ErrNotFound is returned for a sandbox or container that does not exist.
 	ErrNotFound = errors.New("rpc error: code = NotFound desc = not found")
 )
 
-// Version is that of containerd on every machine.
+// Version is the containerd version on every machine.
 const Version = "2.2.1"
 
-// Runtime is a machine's containers and the daemon that looks after them. Make one per machine, before anything boots
-// on it.
+// Runtime holds a machine's containers and the containerd daemon that manages them. Create one per machine, before the
+// machine boots.
 type Runtime struct {
 	machine  *hardware.Machine
 	kernel   *sim.Kernel
 	random   *sim.Stream
 	options  Options
 	prefix   netip.Prefix
-	readings *metrics.Readings // the last ones; nil: nobody has asked
+	readings *metrics.Readings // the most recent usage readings; nil until they are first requested
 	nextAddr int
-	again    bool // all addresses of the range have been handed out once
+	again    bool // address allocation has wrapped around the pod CIDR at least once
 	serial   uint64
 
-	daemon   *hardware.Process // nil: not running
-	since    sim.Time          // when the daemon became ready, or ended
-	end      sim.EventID       // why it ended
+	daemon   *hardware.Process // the containerd process; nil if it is not running
+	since    sim.Time          // when the daemon last became ready or exited
+	end      sim.EventID       // the event that caused the daemon's last exit
 	pending  []*call
-	bootID   string     // whose containers are known
-	boot     *sim.Scope // whose end is noticed
+	bootID   string     // the ID of the boot that the known containers belong to
+	boot     *sim.Scope // the boot scope whose termination signals a power loss
 	pods     map[types.UID]*podRecord
-	order    []*podRecord // pods in order of their first sandbox
+	order    []*podRecord // the pods, ordered by the creation of their first sandbox
 	images   map[string]bool
 	listener []*subscription
 	changes  uint64
 }
 
-// stateFile stands for containerd's metadata: when the disk has lost it, nothing is known of earlier containers.
+// stateFile represents containerd's metadata store. If it is missing from the disk, the runtime forgets all earlier
+// containers.
 const stateFile = "/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"
 
-// podRecord is what the runtime has of one pod.
+// podRecord holds the sandboxes and containers of one pod.
 type podRecord struct {
 	uid        types.UID
 	sandboxes  []*Sandbox
@@ -131,7 +132,7 @@ type subscription struct {
 	fn    func(uid types.UID)
 }
 
-// New makes the runtime of a machine.
+// New creates the container runtime for a machine.
 func New(m *hardware.Machine, options Options) *Runtime {
 	k := m.Datacenter().Kernel()
 	if options.Timing == (Timing{}) {
@@ -152,12 +153,12 @@ func New(m *hardware.Machine, options Options) *Runtime {
 	return r
 }
 
-// PodCIDR is the range of addresses that the pods of the machine get, as 10.244.1.0/24.
+// PodCIDR returns the address range for the machine's pods, such as 10.244.1.0/24.
 func (r *Runtime) PodCIDR() string { return r.prefix.String() }
 
-// Main is the daemon's main function.
+// Main is the main function of the containerd daemon.
 func (r *Runtime) Main(p *hardware.Process, _ []string) {
-	// chosen: the plugins are loaded and the socket is open after about that time.
+	// An estimate of the time to load the plugins and open the socket; not measured.
 	p.Scope().After(r.random.Between(80*time.Millisecond, 150*time.Millisecond), "containerd ready", func() {
 		r.recover()
 		r.daemon, r.since = p, r.kernel.Now()
@@ -171,7 +172,7 @@ func (r *Runtime) Main(p *hardware.Process, _ []string) {
 	p.OnTerm(func() { p.Exit(0, "terminated") })
 }
 
-// Up reports whether the daemon answers, and since when it does not, or since when it runs.
+// Up reports whether the daemon is responsive, and the time since which it has been up or down.
 func (r *Runtime) Up() (up bool, since sim.Time) {
 	if r.daemon != nil && r.daemon.Stopped() {
 		since, _ = r.daemon.StoppedSince()
@@ -180,7 +181,7 @@ func (r *Runtime) Up() (up bool, since sim.Time) {
 	return r.daemon != nil, r.since
 }
 
-// Silence is the event that led to the daemon's not answering.
+// DownCause returns the event that made the daemon unresponsive.
 func (r *Runtime) Silence() sim.EventID {
 	if r.daemon == nil {
 		return r.end
@@ -189,17 +190,18 @@ func (r *Runtime) Silence() sim.EventID {
 	return cause
 }
 
-// Version asks the daemon for its version, which tells whether it answers.
+// Version makes the CRI Version call, which checks that the daemon responds.
 func (r *Runtime) Version(p *sim.Proc) error {
 	return r.invoke(p, time.Millisecond, func() error { return nil })
 }
 
-// recover finds what a reboot has left: nothing of the earlier boot runs (containerd's internal/cri/server/restart.go).
+// recoverState reloads the runtime's state when the daemon starts. After a reboot, all earlier containers are marked as
+// exited (containerd's internal/cri/server/restart.go).
 func (r *Runtime) recover() {
 	disk := r.machine.Disk()
 	if !disk.Exists(stateFile) {
 		r.pods, r.order, r.images = map[types.UID]*podRecord{}, nil, map[string]bool{}
-		_ = disk.WriteFileSync(stateFile, []byte("bolt")) // on a full disk the state is simply new again next time
+		_ = disk.WriteFileSync(stateFile, []byte("bolt")) // on a full disk, the state is simply reset again at the next start
 		r.changed()
 	}
 	if r.bootID == r.machine.BootID() {
@@ -227,9 +229,9 @@ func (r *Runtime) changed() {
 	}
 }
 
-// Subscribe has fn called at once whenever a container or sandbox of a pod starts or ends, until scope s dies: what a
-// poll would find is computed from it by whoever polls. fn must only schedule, because it also runs while s is
-// frozen.
+// Subscribe calls fn synchronously whenever one of a pod's containers or sandboxes starts or exits, until scope s is
+// killed. Pollers use it to compute what their next poll would find. fn must only schedule work, because it is also
+// called while s is frozen.
 func (r *Runtime) Subscribe(s *sim.Scope, fn func(uid types.UID)) {
 	sub := &subscription{s, fn}
 	r.listener = append(r.listener, sub)
@@ -250,7 +252,7 @@ func (r *Runtime) notify(uid types.UID) {
 	}
 }
 
-// call is a verb under way in the daemon.
+// criCall is a CRI call in flight in the daemon.
 type call struct {
 	runtime  *Runtime
 	work     func() error
@@ -258,10 +260,10 @@ type call struct {
 	done     sim.Future[struct{}]
 }
 
-// requestTimeout: 2 min, the kubelet's runtimeRequestTimeout (pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36).
+// 2m: the default of the kubelet's runtimeRequestTimeout (pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36).
 const requestTimeout = 2 * time.Minute
 
-// invoke runs work in the daemon after d, as one verb, and waits for its outcome.
+// invoke makes a CRI call that runs work in the daemon after latency d, and waits for its result.
 func (r *Runtime) invoke(p *sim.Proc, d time.Duration, work func() error) error {
 	return r.invokeWithin(p, d, requestTimeout, work)
 }
@@ -275,7 +277,7 @@ func (r *Runtime) invokeWithin(p *sim.Proc, d, within time.Duration, work func()
 	return r.await(p, c, within)
 }
 
-// Run does the verb's work in the daemon, unless its caller was canceled.
+// Run performs the call's work in the daemon, unless the caller was canceled.
 func (c *call) Run() {
 	if !c.canceled {
 		c.runtime.finish(c, c.work())
@@ -319,7 +321,7 @@ func (r *Runtime) failPending() {
 
 func (r *Runtime) draw(s Span) time.Duration { return r.random.Between(s.Min, s.Max) }
 
-// newID makes an ID of 64 hexadecimal digits, behind a prefix.
+// newID returns prefix followed by a unique ID of 64 hexadecimal digits.
 func (r *Runtime) newID(prefix string) string {
 	r.serial++
 	var sum [32]byte
@@ -330,7 +332,8 @@ func (r *Runtime) newID(prefix string) string {
 	return string(hex.AppendEncode(append(text[:0], prefix...), sum[:]))
 }
 
-// address hands out the next address of the pod network, as host-local does: round the range.
+// allocateIP returns the next free pod address, or "" if there is none. Like the host-local IPAM plugin, it allocates
+// round-robin.
 func (r *Runtime) address() string {
 	size := 1 << (r.prefix.Addr().BitLen() - r.prefix.Bits())
 	for range size {
@@ -361,5 +364,5 @@ func (r *Runtime) used(ip string) bool {
 	return false
 }
 
-// Changes counts what an observer can see.
+// Changes returns a counter that increases whenever the runtime's observable state changes.
 func (r *Runtime) Changes() uint64 { return r.changes }

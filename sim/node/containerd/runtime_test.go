@@ -12,7 +12,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// bench is a machine with containerd, and a scope that calls it, as the kubelet does.
+// fixture is a test machine that runs containerd, with helpers that call it as the kubelet would.
 type bench struct {
 	t       *testing.T
 	kernel  *sim.Kernel
@@ -37,10 +37,10 @@ func newBench(t *testing.T) *bench {
 
 func (b *bench) run(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d))) }
 
-// call runs body as a process of the machine's.
+// call runs body as a process on the machine.
 func (b *bench) call(body func(p *sim.Proc)) { b.machine.Scope().Go("caller", body) }
 
-// start runs a container and returns it.
+// start creates and starts a container in a new sandbox, and returns it.
 func (b *bench) start(config Config) *Container {
 	var started *Container
 	b.call(func(p *sim.Proc) {

@@ -10,27 +10,27 @@ import (
 	"ksim/sim"
 )
 
-// Sandbox is what holds a pod's network; its containers are born into it.
+// Sandbox holds a pod's network namespace. The pod's containers are created in it.
 type Sandbox struct {
 	ID          string
 	PodUID      types.UID
 	Namespace   string
-	Name        string // of the pod
+	Name        string // the pod's name
 	Attempt     int
 	Ready       bool
-	IP          string // "" with the machine's own network
+	IP          string // the pod's IP address; "" with the host network
 	HostNetwork bool
 	CreatedAt   time.Time
-	// GracePeriod is the pod's terminationGracePeriodSeconds, which the kubelet keeps in a label.
+	// GracePeriod is the pod's terminationGracePeriodSeconds, which the kubelet stores in a label.
 	GracePeriod *int64
 }
 
-// ErrNoSandbox is the error of a port that is forwarded to a sandbox that is gone.
+// ErrNoSandbox returns the error for port forwarding to a sandbox that no longer exists.
 func ErrNoSandbox(id string) error {
 	return fmt.Errorf("failed to find sandbox %q in store: not found", id)
 }
 
-// RunPodSandbox makes a sandbox and returns it; only the identity, the network and the annotations of want count.
+// RunPodSandbox creates and starts a sandbox. Only the identity, network and annotation fields of want are used.
 func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 	s := &want
 	err := r.invoke(p, r.draw(r.options.Timing.Sandbox), func() error {
@@ -63,7 +63,8 @@ func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 	return s, nil
 }
 
-// StopPodSandbox kills what still runs in the sandbox and gives its address back. One that is gone counts as stopped.
+// StopPodSandbox kills the sandbox's running containers and releases its IP address. Stopping a sandbox that does not
+// exist succeeds.
 func (r *Runtime) StopPodSandbox(p *sim.Proc, id string) error {
 	return r.invoke(p, time.Millisecond, func() error {
 		s, pod := r.sandbox(id)
@@ -81,7 +82,7 @@ func (r *Runtime) StopPodSandbox(p *sim.Proc, id string) error {
 	})
 }
 
-// RemovePodSandbox forgets a stopped sandbox and its containers.
+// RemovePodSandbox deletes a stopped sandbox and its containers.
 func (r *Runtime) RemovePodSandbox(p *sim.Proc, id string) error {
 	return r.invoke(p, time.Millisecond, func() error {
 		s, pod := r.sandbox(id)
@@ -107,7 +108,7 @@ func (r *Runtime) RemovePodSandbox(p *sim.Proc, id string) error {
 	})
 }
 
-// PodAt returns the pod that has an address, "" if none has.
+// PodAt returns the UID of the pod with the given IP address, or "" if there is none.
 func (r *Runtime) PodAt(address string) types.UID {
 	for _, pod := range r.order {
 		for _, s := range pod.sandboxes {
@@ -138,7 +139,7 @@ func (r *Runtime) sandbox(id string) (*Sandbox, *podRecord) {
 	return nil, nil
 }
 
-// sandbox returns that one of the pod's, nil if it has none, or if there is no such pod.
+// sandbox returns the pod's sandbox with the given ID. It returns nil if there is none or pod is nil.
 func (pod *podRecord) sandbox(id string) *Sandbox {
 	if pod != nil {
 		for _, s := range pod.sandboxes {
@@ -150,15 +151,15 @@ func (pod *podRecord) sandbox(id string) *Sandbox {
 	return nil
 }
 
-// PodStatus is what the runtime has of a pod, newest first. The slices must not be changed.
+// PodStatus lists a pod's sandboxes and containers, newest first. The slices must not be modified.
 type PodStatus struct {
 	UID        types.UID
 	Sandboxes  []*Sandbox
 	Containers []*Container
 }
 
-// Status returns what the runtime has of a pod. The error is that of a dead daemon. It takes no time: answers come
-// within a millisecond.
+// Status returns a pod's sandboxes and containers, or ErrUnavailable if the daemon is down. It takes no virtual time,
+// because the real call returns within a millisecond.
 func (r *Runtime) Status(uid types.UID) (PodStatus, error) {
 	if r.daemon == nil {
 		return PodStatus{}, ErrUnavailable
@@ -169,7 +170,7 @@ func (r *Runtime) Status(uid types.UID) (PodStatus, error) {
 	return PodStatus{UID: uid}, nil
 }
 
-// Pods returns what the runtime has of all pods, in the order in which they were first run.
+// Pods returns the status of all pods, in the order in which they were first started.
 func (r *Runtime) Pods() ([]PodStatus, error) {
 	if r.daemon == nil {
 		return nil, ErrUnavailable

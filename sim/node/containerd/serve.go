@@ -5,25 +5,26 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models a node's pod network (CNI plugins bridge and host-local, v1.5): the machine has a range of addresses, and a
-// packet for an address without a sandbox gets no answer until the kernel stops asking for it. Leaves out: host
-// ports, encapsulation.
+// Models a node's pod network (CNI plugins bridge and host-local, v1.5): each machine has an address range, and a
+// packet to an address without a sandbox gets no response until the kernel gives up resolving it. Leaves out: host
+// ports and encapsulation.
 
-// Serves reports whether the container is a server: what plays a command listens nowhere, unless its behaviour says
-// when it answers.
+// IsServer reports whether the container runs a server. A container that runs a simulated command does not listen,
+// unless its behavior says when it becomes ready or unhealthy.
 func (c *Container) Serves() bool {
 	return c.shell == nil || c.serving || c.Behaviour.Ready > 0 || c.Behaviour.Healthy > 0
 }
 
-// Accepts reports whether the container takes connections at time t: it has become ready, and has not ended.
+// Accepts reports whether the container accepts connections at time t, which requires it to be ready and still running.
 func (c *Container) Accepts(t sim.Time) bool { return c.Serves() && c.Answers(t) }
 
-// listening finds the container of a sandbox that takes connections at a port. With the machine's own network, it must
-// be known to have that port: the others belong to the machine. Where none listens, the cause is the one that ended.
+// findListener returns the container in a sandbox that accepts connections on a port, or nil. With the host network,
+// the container must be known to use that port, because all other ports belong to the machine. If nothing listens, the
+// exit of a container is recorded as the cause.
 func (r *Runtime) listening(s *Sandbox, pod *podRecord, port int) *Container {
 	now := r.kernel.Now()
 	var found *Container
-	for _, c := range pod.containers { // newest first
+	for _, c := range pod.containers { // the containers are ordered newest first
 		switch {
 		case c.SandboxID != s.ID || c.process != nil:
 		case !c.Accepts(now):
@@ -41,8 +42,8 @@ func (r *Runtime) listening(s *Sandbox, pod *podRecord, port int) *Container {
 	return found
 }
 
-// ServerAt returns the container that a probe of c reaches at a port: c itself, or another one of its pod. It is nil if
-// none listens there.
+// ServerAt returns the container that a probe of c reaches on a port: c itself or another container in its pod. It
+// returns nil if nothing listens there.
 func (c *Container) ServerAt(port int) *Container {
 	if listens, _ := c.offer().listensOn(port, false); c.process != nil || listens && c.Serves() {
 		return c
@@ -53,7 +54,7 @@ func (c *Container) ServerAt(port int) *Container {
 	return nil
 }
 
-// address is that of the container's pod, "" if it uses the machine's network.
+// podIP returns the IP address of the container's pod, or "" if the pod uses the host network.
 func (c *Container) address() string {
 	if s := c.pod.sandbox(c.SandboxID); s != nil {
 		return s.IP
@@ -61,10 +62,11 @@ func (c *Container) address() string {
 	return ""
 }
 
-// socket is what a SYN meets at an address of the pods of the machine, or beside the processes at its own.
+// socket returns the listening socket that a SYN reaches at a pod address. An empty address means the machine's own,
+// where host-network pods listen.
 func (r *Runtime) socket(address string, port int) (s hardware.Socket, known bool) {
 	known = address == ""
-	if r.bootID != r.machine.BootID() { // nothing of the earlier boot is there
+	if r.bootID != r.machine.BootID() { // pods from before the reboot no longer exist
 		return s, known
 	}
 	for _, pod := range r.order {
@@ -81,7 +83,7 @@ func (r *Runtime) socket(address string, port int) (s hardware.Socket, known boo
 	return s, known
 }
 
-// socket has the container take connections.
+// socket returns the container's listening socket, creating it on first use.
 func (c *Container) socket() hardware.Socket {
 	if c.server == nil {
 		c.server = hardware.NewServer(c.answer)
@@ -90,14 +92,14 @@ func (c *Container) socket() hardware.Socket {
 	return hardware.Socket{Owner: c.sockets, Accept: c.server.Accept}
 }
 
-// answer answers a request, unless the container hangs: then it is left without an answer.
+// handleRequest responds to a request. If the container hangs, the request gets no response.
 func (c *Container) answer(call *hardware.Call) {
 	if c.AnswersLiveness(c.runtime.kernel.Now()) && !c.worksOn(call) {
 		c.reply(call)
 	}
 }
 
-// pageFor returns the answer to a request of any kind.
+// pageFor returns the response to a request of any protocol.
 func (c *Container) pageFor(request any) *Page {
 	if get, ok := request.(hardware.HTTPGet); ok {
 		return c.Get(get.HTTPPath())
@@ -105,7 +107,7 @@ func (c *Container) pageFor(request any) *Page {
 	return &Page{Status: 200}
 }
 
-// closeSockets resets the connections of a container that has ended.
+// closeSockets resets the connections of a container that has exited.
 func (c *Container) closeSockets() {
 	if c.sockets != nil {
 		c.sockets.Close()

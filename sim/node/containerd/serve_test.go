@@ -11,7 +11,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// ask sends a request to a port of the pod's address and returns what became of it within two seconds.
+// request sends a request to a port on the pod's IP address with a two-second timeout, and returns the resulting error.
 func (b *bench) ask(port string) error {
 	status, err := b.runtime.Status("u")
 	require.NoError(b.t, err)
@@ -48,7 +48,7 @@ func TestServerWithoutDeclaredPortsListensOnAny(t *testing.T) {
 	require.NoError(t, b.ask("9090"))
 }
 
-// With the machine's network it would else answer in the place of an API server that is down.
+// Otherwise, a host-network server would answer in place of an API server that is down.
 func TestServerWithoutDeclaredPortsTakesNoneOfTheMachines(t *testing.T) {
 	b := newBench(t)
 	b.start(Config{})

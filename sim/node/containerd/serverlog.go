@@ -9,13 +9,14 @@ import (
 	"ksim/sim/node/containerd/images"
 )
 
-// Models what the servers of well-known images log: a few lines when they start, and one for each request of curl or
-// wget. Leaves out: most lines of the start, errors, and the requests of probes and of a scenario's traffic.
+// Models the logs of servers in well-known images: a few startup lines, and one line for each request from curl or
+// wget. Leaves out: most startup output, errors, and requests from probes or a scenario's traffic.
 
-// mostRequestsLogged keeps a loop of requests from filling the memory. chosen.
+// maxLoggedRequests keeps a request loop from filling memory with log lines. The value is a heuristic.
 const mostRequestsLogged = 10_000
 
-// logStart writes the first lines of a server's log. That happens when the log is first needed: most never are.
+// writeStartupLog writes the first lines of a server's log. It runs when the log is first needed, because most logs are
+// never read.
 func (c *Container) logStart() {
 	if len(c.Log) > 0 || c.shell != nil || c.image.Entry == nil || c.Started == 0 {
 		return
@@ -26,7 +27,7 @@ func (c *Container) logStart() {
 	}
 }
 
-// reply answers a request, and logs it.
+// reply responds to a request and writes an access log line.
 func (c *Container) reply(call *hardware.Call) {
 	page := c.pageFor(call.Request)
 	r, ok := call.Request.(*api.Request)
@@ -37,7 +38,7 @@ func (c *Container) reply(call *hardware.Call) {
 			_, _ = (&logWriter{container: c}).Write([]byte(strings.NewReplacer("{client}", call.RemoteIP(),
 				"{time}", c.runtime.machine.Clock().Now().UTC().Format("02/Jan/2006:15:04:05 -0700"), "{path}", r.Path,
 				"{status}", strconv.Itoa(page.Status), "{size}", strconv.Itoa(len(page.Body)),
-				"{agent}", r.UserAgent).Replace(text))) // cannot fail
+				"{agent}", r.UserAgent).Replace(text))) // writing to the log cannot fail
 		}
 	}
 	call.Reply(page)

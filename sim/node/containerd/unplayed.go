@@ -20,11 +20,12 @@ import (
 	"ksim/sim/userland/shellutils"
 )
 
-// UnplayedFor is how long a program runs that ksim does not have, in an init container or a container of a Job. chosen.
+// UnsimulatedRunTime is how long an unsimulated program runs in an init container or Job container. The value is a
+// heuristic.
 const UnplayedFor = 2 * time.Second
 
-// Unplayed says which programs of a pod's containers ksim does not have although somebody waits for their end, a
-// sentence for each; job: the pod is of a Job. Containers with an annotation that says what they do are left out.
+// UnsimulatedWarnings returns one warning for each container that must run to completion but uses programs that ksim
+// does not simulate. job is true if the pod belongs to a Job. Containers with a behavior annotation are skipped.
 func Unplayed(annotations map[string]string, spec *corev1.PodSpec, job bool) (notes []string) {
 	look := func(list string, containers []corev1.Container, ends func(*corev1.Container) bool) {
 		for i := range containers {
@@ -43,7 +44,7 @@ func Unplayed(annotations map[string]string, spec *corev1.PodSpec, job bool) (no
 	return notes
 }
 
-// Template returns the pod that an object is or makes, nil if there is none.
+// PodTemplateOf returns the pod template of a workload, or the equivalent for a Pod. It returns nil for other objects.
 func Template(obj any) *corev1.PodTemplateSpec {
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -64,8 +65,8 @@ func Template(obj any) *corev1.PodTemplateSpec {
 	return nil
 }
 
-// Guessed returns the images of a pod's servers for which ksim assumes the answers: the pod names ports for them, and
-// neither the table nor an annotation says what they serve.
+// UnknownServerImages returns the images in a pod whose responses ksim has to assume: the pod declares or probes ports
+// for them, but neither the image table nor an annotation says what they serve.
 func Guessed(annotations map[string]string, spec *corev1.PodSpec) (list []string) {
 	for i := range spec.Containers {
 		c := &spec.Containers[i]
@@ -76,20 +77,21 @@ func Guessed(annotations map[string]string, spec *corev1.PodSpec) (list []string
 		if !asked || images.Find(c.Image, nil).Entry != nil || Foreign(commandOf(c)) == "" {
 			continue
 		}
-		if b, _ := BehaviourOf(annotations, c.Name); b.Serves == nil { // the kubelet reports a wrong annotation
+		if b, _ := BehaviourOf(annotations, c.Name); b.Serves == nil { // the kubelet reports an invalid annotation
 			list = append(list, c.Image)
 		}
 	}
 	return list
 }
 
-// GuessWarning is the warning about an image for which ksim assumes the answers.
+// UnknownServerWarning returns the warning for an image whose responses ksim has to assume.
 func GuessWarning(image string) string {
 	return "ksim does not know what " + image + " serves: it answers every path of the ports that its pod names; to " +
 		"change that, annotate the pod with " + AnnotationPrefix + `CONTAINER: "ports=8080 paths=/healthz"`
 }
 
-// commandOf returns the command of a container, without the references to variables that the kubelet replaces.
+// commandOf returns a container's command and arguments, with $(NAME) references rewritten to ${NAME} so that the shell
+// parser accepts them.
 func commandOf(c *corev1.Container) []string {
 	argv := slices.Concat(c.Command, c.Args)
 	for i := range argv {
@@ -100,7 +102,8 @@ func commandOf(c *corev1.Container) []string {
 	return argv
 }
 
-// Foreign names the programs of a command that ksim does not have; "": it has all.
+// UnsimulatedPrograms returns a comma-separated list of the programs in a command that ksim does not simulate, or "" if
+// it simulates all of them.
 func Foreign(argv []string) string {
 	if len(argv) == 0 || strings.HasPrefix(argv[0], "-") {
 		return "the program"
@@ -111,7 +114,7 @@ func Foreign(argv []string) string {
 	}
 	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
-		return "" // the shell says what is wrong
+		return "" // the shell reports the syntax error at run time
 	}
 	var names []string
 	functions := map[string]bool{}
@@ -131,12 +134,12 @@ func Foreign(argv []string) string {
 	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return functions[name] }), ", ")
 }
 
-// Network returns the names of the programs that containers may have of those of administrators.
+// NetworkTools returns the names of the administrator's programs that can also run in containers.
 func Network() []string {
 	return []string{"curl", "wget", "nslookup", "dig", "nc", "ping", "tar", "uname", "kubectl", "etcdctl", "etcdutl"}
 }
 
-// foreignTo returns a name, or "" if the userland has a program of that name.
+// nameIfUnsimulated returns name, or "" if ksim simulates a program with that name.
 func foreignTo(name string) string {
 	for _, p := range slices.Concat(shellutils.Runners(), shellutils.Builtins(), bash.Builtins(), coreutils.Programs()) {
 		if p.Name == name {
@@ -149,19 +152,19 @@ func foreignTo(name string) string {
 	return name
 }
 
-// sidecar reports whether an init container runs on beside the others.
+// isSidecar reports whether an init container keeps running alongside the main containers.
 func sidecar(c *corev1.Container) bool {
 	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
-// runsOnce reports whether a container runs a script that is not to be started again.
+// runsOnce reports whether a container runs an inline script in a pod that never restarts containers.
 func runsOnce(spec *corev1.PodSpec, c *corev1.Container) bool {
 	_, isScript := inlineScript(slices.Concat(c.Command, c.Args))
 	return spec.RestartPolicy == corev1.RestartPolicyNever && isScript
 }
 
-// Awaited reports whether a container of a pod is there to end: init containers but for sidecars, those of a Job, and
-// scripts that run once.
+// RunsToCompletion reports whether a pod's container is expected to exit. That is true for init containers other than
+// sidecars, Job containers, and scripts that run once.
 func Awaited(pod *corev1.Pod, name string) bool {
 	for i := range pod.Spec.InitContainers {
 		if c := &pod.Spec.InitContainers[i]; c.Name == name {
@@ -176,7 +179,7 @@ func Awaited(pod *corev1.Pod, name string) bool {
 	return slices.ContainsFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Job" })
 }
 
-// Warnings says which containers of a new object do less than in life.
+// Warnings returns warnings about the containers in a new object that ksim simulates only partially.
 func (r *Registry) Warnings(obj api.Object) []string {
 	t := Template(obj)
 	if t == nil {

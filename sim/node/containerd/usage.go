@@ -18,18 +18,18 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models the processor time and memory that a container uses, and its limits (Linux's CFS bandwidth control and OOM
-// killer): a steady use, a cost for each request that it answers, a whole processor for a loop without a sleep, and
-// what the program stress is told to use. Leaves out: containers that compete for a machine's processors or memory.
+// Models a container's CPU and memory usage and its limits (Linux CFS bandwidth control and the OOM killer): a steady
+// baseline, a cost per request, a full core for a loop that never sleeps, and the load that the stress program is asked
+// to generate. Leaves out: competition between containers for a machine's CPU or memory.
 
-// Load is what a program uses. A zero field is one that the annotation leaves to the image.
+// Load is a program's resource usage. In an annotation, a zero field means the image's default.
 type Load struct {
-	MilliCPU int64         // all the time
-	Memory   int64         // in bytes
-	Request  time.Duration // processor time for one request; the answer takes at least as long
+	MilliCPU int64         // constant CPU usage, in millicores
+	Memory   int64         // memory usage, in bytes
+	Request  time.Duration // CPU time per request; a response takes at least this long
 }
 
-// set reads one of the keys cpu, memory and request.
+// set parses the value of the annotation key cpu, memory or request.
 func (l *Load) set(key, value string) (err error) {
 	if key == "request" {
 		l.Request, err = behaviourDuration(value, "")
@@ -50,16 +50,17 @@ func (l *Load) set(key, value string) (err error) {
 const (
 	mebi      = 1 << 20
 	mostCores = 1024
-	// cheapRequest is counted for a request to a server whose Load names no cost. chosen: nginx with a new connection.
+	// defaultRequestCost is the CPU time per request if a server's Load specifies none. An estimate for nginx with a new
+	// connection; not measured.
 	cheapRequest = 200 * time.Microsecond
-	// quotaPeriod is the period in which a limit is enforced (the kubelet's cpuCFSQuotaPeriod).
+	// quotaPeriod is the period over which a CPU limit is enforced (the kubelet's cpuCFSQuotaPeriod).
 	quotaPeriod = 100 * time.Millisecond
-	// allocating is how long a program takes to reach its memory limit. chosen.
+	// timeToOOM is how long a program takes to reach its memory limit. An estimate; not measured.
 	allocating = 300 * time.Millisecond
 )
 
-// imageLoads are what idle programs use. chosen: about what kubectl top shows in a small cluster. hpa-example computes
-// a million square roots in PHP for each request.
+// imageLoads holds the resource usage of idle programs. The values are estimates, close to what kubectl top shows in a
+// small cluster. hpa-example computes a million square roots in PHP for each request.
 var imageLoads = map[string]Load{
 	"kube-apiserver": {40, 260 * mebi, 0}, "etcd": {20, 50 * mebi, 0}, "kube-controller-manager": {12, 50 * mebi, 0},
 	"kube-scheduler": {5, 20 * mebi, 0}, "kube-proxy": {1, 15 * mebi, 0}, "coredns": {2, 14 * mebi, 0},
@@ -67,20 +68,21 @@ var imageLoads = map[string]Load{
 	"hpa-example": {1, 10 * mebi, 100 * time.Millisecond},
 }
 
-// meter counts what a container uses.
+// usageMeter tracks a container's CPU usage.
 type meter struct {
-	cost     time.Duration     // of one request
-	spent    time.Duration     // on requests
-	busyTill sim.Time          // when it will have answered all requests
-	period   int64             // the number of the period in which that is
-	inPeriod time.Duration     // what it will have used in that period
-	scripts  []*program.Budget // of those that run
-	spun     time.Duration     // by their busy loops, until spunTill
+	cost     time.Duration     // CPU time per request
+	spent    time.Duration     // total CPU time spent on requests
+	busyTill sim.Time          // when the container will have finished all queued requests
+	period   int64             // the index of the quota period that contains busyUntil
+	inPeriod time.Duration     // CPU time used in that quota period by busyUntil
+	scripts  []*program.Budget // the execution budgets of the running scripts
+	spun     time.Duration     // CPU time used by busy loops up to loopsCountedUntil
 	spunTill sim.Time
-	counted  time.Duration // of all its processor time, what the machine's counter has
+	counted  time.Duration // the part of the container's CPU time that was already added to the machine's counter
 }
 
-// load is what the container uses: what its annotation says, else what its command or its image is known for.
+// load returns the container's resource usage, taken from its annotation or else from the defaults for its command or
+// image.
 func (c *Container) load() Load {
 	usual, known := imageLoads[path.Base(c.image.Repository)]
 	switch {
@@ -94,7 +96,7 @@ func (c *Container) load() Load {
 		cmp.Or(own.Request, usual.Request)}
 }
 
-// demanded is what the container is told to use, by its annotation or by the options of stress.
+// configuredLoad returns the usage that is set explicitly, by the container's annotation or by the flags of stress.
 func (c *Container) demanded() Load {
 	own := c.Behaviour.Load
 	words := c.Argv
@@ -112,7 +114,7 @@ func (c *Container) demanded() Load {
 		if !joined && i+1 < len(words) {
 			value = words[i+1]
 		}
-		number, _ := strconv.ParseUint(value, 10, 10) // 0 if it is none
+		number, _ := strconv.ParseUint(value, 10, 10) // 0 if the value is not a number
 		switch flag {
 		case "c", "cpu", "cpus":
 			cores = int64(number)
@@ -132,25 +134,26 @@ func (c *Container) demanded() Load {
 	return Load{cmp.Or(own.MilliCPU, cores*1000), cmp.Or(own.Memory, total+hogs*each), own.Request}
 }
 
-// stressBytes reads a size of stress, whose units are powers of 1024: 150M.
+// stressBytes parses a size argument of stress, such as 150M. Units are powers of 1024.
 func stressBytes(text string) int64 {
 	text = strings.TrimRight(strings.ToUpper(text), "IB")
 	if strings.ContainsAny(text, "KMG") {
 		text += "i"
 	}
-	amount, _ := resource.ParseQuantity(text) // 0 if it is none
+	amount, _ := resource.ParseQuantity(text) // 0 if the text is not a quantity
 	return min(amount.Value(), 1<<50)
 }
 
-// limitMemory kills a container that is told to use more memory than its limit.
+// limitMemory schedules an OOM kill if the container is configured to use more memory than its limit.
 func (c *Container) limitMemory() {
 	if limit, has := c.Limits[corev1.ResourceMemory]; has && !limit.IsZero() && c.demanded().Memory > limit.Value() {
 		c.scope.After(allocating, "ContainerDied", func() { c.runtime.ended(c, 137, "OOMKilled") })
 	}
 }
 
-// worksOn counts a request, and reports whether the answer comes later: when the container has had the processor time
-// for it. Such requests wait for each other, and for the next period when the limit is used up.
+// deferRequest accounts for a request's CPU time. It returns true if it takes over the request, which is then answered
+// once the container has had that CPU time. Such requests are served one at a time, and are throttled until the next
+// period when the quota is used up.
 func (c *Container) worksOn(call *hardware.Call) bool {
 	m := &c.meter
 	if c.ownAnswer != nil && c.ownAnswer(call) {
@@ -170,7 +173,7 @@ func (c *Container) worksOn(call *hardware.Call) bool {
 	}
 	at := max(now, m.busyTill).Sub(c.Started)
 	if at-now.Sub(c.Started) > longestQueue {
-		return true // the request gets no answer
+		return true // the backlog is full, so the request gets no response
 	}
 	for left := min(cost, longestQueue); left > 0; {
 		if period := int64(at / quotaPeriod); period != m.period {
@@ -193,10 +196,11 @@ func (c *Container) worksOn(call *hardware.Call) bool {
 	return true
 }
 
-// longestQueue is how much work a server accepts. chosen: it stands for the backlog of its socket.
+// maxBacklog is the most work that a server queues. A heuristic that stands for the backlog of its listening socket.
 const longestQueue = time.Minute
 
-// meterScript lets a script in the container loop without end, and counts that as long as its process lives.
+// meterScript allows a script in the container to loop forever, and counts such loops as CPU usage while its process
+// lives.
 func (c *Container) meterScript(p *hardware.Process, b *program.Budget) {
 	b.Spins, c.meter.scripts = true, append(c.meter.scripts, b)
 	p.Scope().OnKill(func() {
@@ -204,8 +208,8 @@ func (c *Container) meterScript(p *hardware.Process, b *program.Budget) {
 	})
 }
 
-// countLoops adds what busy loops have used since the last reading: a processor each, but together no more than is
-// available. A loop that has ended meanwhile is not counted.
+// countLoops adds the CPU time of busy loops since the last reading: one core per loop, capped at milliCores in total.
+// Loops that have ended in the meantime are not counted.
 func (m *meter) countLoops(now sim.Time, milliCores int64) {
 	var used time.Duration
 	since := now
@@ -218,7 +222,7 @@ func (m *meter) countLoops(now sim.Time, milliCores int64) {
 	m.spun, m.spunTill = m.spun+min(used, now.Sub(since)/1000*time.Duration(milliCores)), now
 }
 
-// reading is the state of the container's counters on a machine with so many thousandths of a processor.
+// reading returns the container's usage counters on a machine whose CPU capacity is milliCores.
 func (c *Container) reading(milliCores int64) metrics.Reading {
 	now, load := c.runtime.kernel.Now(), c.load()
 	if limit := c.Limits.Cpu().MilliValue(); limit > 0 {
@@ -235,13 +239,14 @@ func (c *Container) reading(milliCores int64) metrics.Reading {
 		Memory: load.Memory}
 }
 
-// systemLoad is what a node uses outside of its containers. chosen: an idle Linux with a kubelet and containerd.
+// systemLoad is a node's resource usage outside of containers. An estimate for an idle Linux host with a kubelet and
+// containerd; not measured.
 var systemLoad = Load{MilliCPU: 30, Memory: 450 * mebi}
 
-// MemoryUsed returns how many bytes the machine and its running containers use.
+// MemoryUsed returns the bytes of memory used by the machine and its running containers.
 func (r *Runtime) MemoryUsed() int64 {
 	memory := systemLoad.Memory
-	if r == nil { // the machine has no containers
+	if r == nil { // the machine has no container runtime
 		return memory
 	}
 	for _, c := range r.All() {
@@ -252,8 +257,8 @@ func (r *Runtime) MemoryUsed() int64 {
 	return memory
 }
 
-// Readings returns the counters of all running containers, and of their machine, which has that capacity. The machine's
-// counter begins with the first call, and gets what containers have used since the call before.
+// Readings returns the usage counters of all running containers and of the machine, whose capacity is given. The
+// machine's counter starts at the first call, and each call adds the containers' usage since the previous one.
 func (r *Runtime) Readings(capacity corev1.ResourceList) *metrics.Readings {
 	now, cores := r.kernel.Now(), capacity.Cpu().MilliValue()
 	last := cmp.Or(r.readings, &metrics.Readings{At: now, Node: metrics.Reading{Started: now}})
@@ -275,8 +280,8 @@ func (r *Runtime) Readings(capacity corev1.ResourceList) *metrics.Readings {
 	return next
 }
 
-// Accompany runs a process on the machine as long as the container runs. It is a part of the container's program that
-// ksim has, and main returns what answers requests first: that reports false for a request that is not its business.
+// RunCompanion runs a process on the machine for as long as the container runs, to simulate part of the container's
+// program. main returns a handler that sees each request first, and returns false to leave it to the default handling.
 func (c *Container) Accompany(main func(*hardware.Process) (answer func(*hardware.Call) bool)) {
 	p := c.runtime.machine.Start(c.Program(), func(p *hardware.Process) { c.ownAnswer = main(p) })
 	c.scope.OnKill(func() { p.Signal(hardware.SIGKILL) })

@@ -16,15 +16,16 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models what runs in a container whose command is a shell, or one of the small programs that every image of a Linux
-// distribution has. Leaves out: the rights of users.
+// Models containers whose command is a shell or one of the basic utilities that every Linux distribution image
+// includes. Leaves out: user permissions.
 
 // isShell reports whether a program is a shell.
 func isShell(name string) bool {
 	return slices.Contains([]string{"sh", "bash", "ash", "dash"}, path.Base(name))
 }
 
-// command returns what the userland runs in the container; nil: its program is another, as that of most images.
+// simulatedCommand returns the command that the simulated userland runs in the container. It returns nil if ksim does
+// not simulate the container's program, as is the case for most images.
 func (c *Container) command() []string {
 	if len(c.Argv) == 0 && c.image.Entry != nil && c.image.Shell {
 		return []string{"sh"}
@@ -35,7 +36,7 @@ func (c *Container) command() []string {
 	return c.Argv
 }
 
-// main runs a command as the first process of the container.
+// runMain runs a command as the container's PID 1.
 func (c *Container) main(argv []string) {
 	r, log := c.runtime, &logWriter{container: c}
 	switch {
@@ -48,7 +49,7 @@ func (c *Container) main(argv []string) {
 		c.stdin = &program.Pipe{}
 	}
 	c.shell = r.machine.StartInit(path.Base(argv[0]), func(p *hardware.Process) {
-		p.OnTerm(func() {}) // the kernel keeps signals from the first process of a container that does not handle them
+		p.OnTerm(func() {}) // the kernel does not deliver unhandled signals to a container's PID 1
 		p.Go(p.Name, func(proc *sim.Proc) {
 			shell := c.newShell(p, c.findOwn)
 			c.meterScript(p, shell.Budget)
@@ -61,7 +62,7 @@ func (c *Container) main(argv []string) {
 	c.shell.Wait(c.scope, func(status hardware.ExitStatus) { r.ended(c, status.Code, "") })
 }
 
-// Input returns the standard input of the container; nil: it has none, or ksim does not run its program.
+// Input returns the container's stdin. It returns nil if the container has none or ksim does not simulate its program.
 func (c *Container) Input() *program.Pipe {
 	if !c.Stdin {
 		return nil
@@ -69,29 +70,29 @@ func (c *Container) Input() *program.Pipe {
 	return c.stdin
 }
 
-// Feed writes to the standard input of the container, and ends it.
+// WriteAndCloseStdin writes text to the container's stdin and then closes it.
 func (c *Container) Feed(text string) {
 	if input := c.Input(); input != nil {
-		_, _ = input.Write([]byte(text)) // nobody may read it
+		_, _ = input.Write([]byte(text)) // the container may not be reading its stdin
 		input.End()
 	}
 }
 
-// Interrupt is Ctrl-C at the container's terminal: it ends a script.
+// Interrupt simulates Ctrl-C at the container's terminal, which terminates its script.
 func (c *Container) Interrupt() {
 	if c.shell != nil && c.shell.Alive() {
 		c.shell.Exit(program.ExitInterrupted, "interrupted")
 	}
 }
 
-// newShell returns a shell that is process p in the container.
+// newShell returns a shell that runs as process p in the container.
 func (c *Container) newShell(p *hardware.Process, find func(string) *program.Program) *bash.Shell {
 	shell := bash.New(c.Environment(), find)
 	shell.Lead(p)
 	return shell
 }
 
-// run runs a command to its end and returns the exit status.
+// run runs a command to completion and returns its exit status.
 func (c *Container) run(proc *sim.Proc, shell *bash.Shell, argv []string, streams program.Streams) int {
 	argv = slices.Clone(argv)
 	if name := path.Base(argv[0]); c.simulated(name) && !c.isScript(argv[0]) {
@@ -129,7 +130,7 @@ func inlineScript(argv []string) (script string, found bool) {
 	return invocation.Operands[0], true
 }
 
-// Environment returns that of a process that begins in the container.
+// Environment returns the initial environment of a new process in the container.
 func (c *Container) Environment() *program.Environment {
 	c.unpack()
 	env := program.NewEnvironment(c.runtime.tools().Host, c.runtime.machine)
@@ -139,7 +140,7 @@ func (c *Container) Environment() *program.Environment {
 	env.Address, env.User = c.address(), c.User
 	clear(env.Vars)
 	if c.Variables != nil {
-		for name, value := range c.Variables() { // any order: each is another
+		for name, value := range c.Variables() { // any order: each variable is set independently
 			env.Set(name, value)
 		}
 	}
@@ -154,7 +155,7 @@ func (r *Runtime) tools() Tools {
 	return *r.options.Tools
 }
 
-// logWriter puts what a container writes into its log, line by line.
+// logWriter appends a container's output to its log, line by line.
 type logWriter struct {
 	container *Container
 	rest      []byte
@@ -165,7 +166,7 @@ func (w *logWriter) Write(b []byte) (int, error) {
 	for {
 		line, rest, whole := bytes.Cut(w.rest, []byte("\n"))
 		if !whole {
-			if c := w.container; c.Stdin && len(line) > 0 { // somebody may be attached, and sees it at once
+			if c := w.container; c.Stdin && len(line) > 0 { // flush partial lines, so that an attached client sees them immediately
 				c.Log = append(c.Log, LogLine{At: c.runtime.machine.Clock().Now(), Text: string(line), Partial: true})
 				w.rest = nil
 				c.tellReaders()
@@ -189,13 +190,13 @@ func (w *logWriter) end() {
 	}
 }
 
-// Execution is how a command in a container ended.
+// ExecResult is the output and exit status of a command that ran in a container.
 type Execution struct {
 	Stdout, Stderr string
 	Status         int
 }
 
-// Spawn starts a command beside the container's own. It ends with the container at the latest.
+// Spawn starts an additional process in the container. The process is killed when the container exits.
 func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Process {
 	process := c.runtime.machine.Start(path.Base(argv[0]), func(process *hardware.Process) {
 		process.Go(process.Name, func(proc *sim.Proc) {
@@ -209,8 +210,8 @@ func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Proc
 	return process
 }
 
-// Exec runs a command beside the container's own, as process p of its machine, and waits for it no longer than within.
-// ok is false if it had not ended then.
+// Exec runs an additional command in the container, on behalf of process p on the same machine. If the command has not
+// exited after timeout, it is killed and ok is false.
 func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, within time.Duration) (e Execution, ok bool) {
 	var out, errs bytes.Buffer
 	done := sim.NewFuture[int]()
@@ -223,8 +224,8 @@ func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, within time.D
 	return Execution{out.String(), errs.String(), status}, err == nil
 }
 
-// Examine is Exec for a probe. A server that ksim does not have makes files that its probes look for: until one has
-// succeeded by itself, it is taken to do so while the server answers.
+// ExecProbe is like Exec, but for probes. An unsimulated server would create the files that its probes check, so until
+// a probe has really succeeded once, it is assumed to succeed while the server is live.
 func (c *Container) Examine(p *sim.Proc, argv []string, within time.Duration) (e Execution, ok bool) {
 	e, ok = c.Exec(p, argv, "", within)
 	switch command := strings.Join(argv, " "); {
@@ -237,20 +238,20 @@ func (c *Container) Examine(p *sim.Proc, argv []string, within time.Duration) (e
 	return e, ok
 }
 
-// selfContained reports whether the result of a command cannot depend on a server: it names no file, and no program
-// that may ask one.
+// isSelfContained reports whether a command's result cannot depend on a server, because it mentions no file and no
+// program that could contact one.
 func selfContained(argv []string) bool {
 	text := strings.Join(argv[1:], " ")
 	asks := func(tool string) bool { return path.Base(argv[0]) == tool || strings.Contains(text, tool+" ") }
 	return Foreign(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(Network(), asks)
 }
 
-// unknownServer reports whether the container runs a server that ksim only knows to be one.
+// isUnknownServer reports whether the container runs a server whose contents ksim does not know.
 func (c *Container) unknownServer() bool {
 	return c.Serves() && !c.Known()
 }
 
-// chroot runs a command, or a shell, with the files and programs of the machine. Leaves out: other roots.
+// chroot runs a command or a shell with the machine's files and programs. No other root directory is supported.
 func (c *Container) chroot(call *program.Call) int {
 	tools := c.runtime.tools()
 	switch {
@@ -278,8 +279,8 @@ func (c *Container) chroot(call *program.Call) int {
 	return bash.New(env, tools.OfMachine).Execute(call.Proc, env, argv, call.Streams)
 }
 
-// ps lists the first process of the container, those of the containers that it sees, and itself. Leaves out: options,
-// the children of these processes.
+// ps lists the container's main process, those of the containers that share its process namespace, and itself. It
+// ignores flags and omits child processes.
 func (c *Container) ps(call *program.Call) int {
 	call.Printf("PID   USER     TIME  COMMAND\n")
 	pid := 1

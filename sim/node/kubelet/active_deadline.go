@@ -8,10 +8,10 @@ import (
 	"ksim/sim"
 )
 
-// Models the kubelet's activeDeadlineHandler (pkg/kubelet/active_deadline.go, v1.36): a pod that has been on the node
-// for its activeDeadlineSeconds fails, whatever it does.
+// Models the kubelet's activeDeadlineHandler (pkg/kubelet/active_deadline.go, v1.36): a pod fails once it has been on
+// the node for activeDeadlineSeconds, regardless of its state.
 
-// activeUntil returns when a pod's deadline is, by the start in its status; ok is false when it has none.
+// activeDeadline returns a pod's deadline, counted from the start time in its status. ok is false if it has none.
 func activeUntil(pod *corev1.Pod, status *corev1.PodStatus) (at time.Time, ok bool) {
 	if pod.Spec.ActiveDeadlineSeconds == nil || status.StartTime == nil {
 		return at, false
@@ -20,8 +20,8 @@ func activeUntil(pod *corev1.Pod, status *corev1.PodStatus) (at time.Time, ok bo
 	return start.Add(time.Duration(*pod.Spec.ActiveDeadlineSeconds) * time.Second), true
 }
 
-// deadline makes the status of a pod that has been active for too long that of a failed one; it reports whether it did.
-// Up to v1.12 nothing but the reason is left.
+// failIfPastDeadline marks the status as Failed if the pod has exceeded its active deadline, and reports whether it
+// did. Up to v1.12, the rest of the status is cleared.
 func (c *statusMaker) deadline(s *corev1.PodStatus) bool {
 	if at, ok := activeUntil(c.pod, c.old); ok && !c.kl.machine.Clock().Now().Before(at) {
 		const message = "Pod was active on the node longer than the specified deadline"
@@ -37,7 +37,7 @@ func (c *statusMaker) deadline(s *corev1.PodStatus) bool {
 	return false
 }
 
-// watchDeadline has the worker sync at the sync loop's first tick after its pod's deadline.
+// scheduleDeadlineSync schedules a sync for the sync loop's first tick after the pod's active deadline.
 func (w *podWorker) watchDeadline(pod *corev1.Pod) {
 	at, ok := activeUntil(pod, w.kl.status.get(w.uid))
 	if !ok {

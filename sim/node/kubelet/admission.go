@@ -12,13 +12,14 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the kubelet's own admission of pods (pkg/kubelet/lifecycle/predicate.go, v1.36): pressure, operating system,
-// resources, node affinity, ports, NoExecute taints. Leaves out: topology and device managers, sysctls.
+// Models the kubelet's pod admission (pkg/kubelet/lifecycle/predicate.go, v1.36): node pressure, operating system,
+// resources, node affinity, host ports and NoExecute taints. Leaves out: the topology and device managers, and sysctls.
 
-// refusal is why a pod may not run here.
+// rejection is the reason and message with which admission rejects a pod.
 type refusal struct{ reason, message string }
 
-// admit decides about a pod that is new to this kubelet. refused nil: it may run, once there is what it lacks.
+// admit decides whether to admit a pod that is new to this kubelet. If rejected is nil, the pod may run once the
+// returned shortages have been resolved by preemption.
 func (kl *Kubelet) admit(pod *corev1.Pod) (refused *refusal, lacks []shortage) {
 	if kl.shutdown.active && kl.options.Release.Minor < 22 {
 		return &refusal{"Shutdown", "Node is in progress of shutting down, not admitting any new pods"}, nil
@@ -48,11 +49,11 @@ func (kl *Kubelet) admit(pod *corev1.Pod) (refused *refusal, lacks []shortage) {
 	return kl.misplaced(pod, &others, node), lacks
 }
 
-// os is the operating system of the machine, as far as pods ask for it.
+// os returns the machine's operating system, as compared against a pod's OS requirements.
 func (kl *Kubelet) os() corev1.OSName { return cmp.Or(kl.options.OS, corev1.Linux) }
 
-// predicateFailed words a refusal: up to v1.30 without the description, up to v1.17 with the names of the scheduler's
-// predicates of that time (pkg/kubelet/lifecycle/predicate.go).
+// predicateFailed builds the rejection for a failed predicate. Up to v1.30 it omits the description, and up to v1.17 it
+// uses the old scheduler predicate name (pkg/kubelet/lifecycle/predicate.go).
 func (kl *Kubelet) predicateFailed(name, old, description string) *refusal {
 	minor := kl.options.Release.Minor
 	if minor <= 17 {
@@ -65,7 +66,8 @@ func (kl *Kubelet) predicateFailed(name, old, description string) *refusal {
 	return &refusal{name, message}
 }
 
-// misplaced is why a pod does not belong on a node, whatever is free there.
+// checkPlacement checks a pod's node affinity, host ports and tolerations. It returns nil if the pod may run on the
+// node, given enough resources.
 func (kl *Kubelet) misplaced(pod *corev1.Pod, others *activePods, node *corev1.Node) *refusal {
 	if !api.MatchesNode(&pod.Spec, node) {
 		return kl.predicateFailed("NodeAffinity", "MatchNodeSelector", "node(s) didn't match Pod's node affinity/selector")
@@ -75,7 +77,7 @@ func (kl *Kubelet) misplaced(pod *corev1.Pod, others *activePods, node *corev1.N
 			"node(s) didn't have free ports for the requested pod ports")
 	}
 	if isStatic(pod) || kl.options.Release.Minor < 24 {
-		return nil // taints are not asked
+		return nil // taints are not checked
 	}
 	for i := range node.Spec.Taints {
 		taint := &node.Spec.Taints[i]
@@ -86,8 +88,8 @@ func (kl *Kubelet) misplaced(pod *corev1.Pod, others *activePods, node *corev1.N
 	return nil
 }
 
-// activePods are those that use the node (GetActivePods): not the one asked about, and none that has ended. They are
-// looked for only when it depends on them.
+// activePods lazily lists the pods that use the node's resources (GetActivePods), excluding terminated pods and the pod
+// being admitted.
 type activePods struct {
 	kl     *Kubelet
 	but    *corev1.Pod
@@ -116,15 +118,16 @@ func (a *activePods) list() []*corev1.Pod {
 	return a.pods
 }
 
-// lacks compares requests with what is left (scheduler plugin NodeResourcesFit, as the kubelet words it). An extended
-// resource that the node does not have at all is nobody's business here (removeMissingExtendedResources).
+// findShortages returns the resources of which the pod requests more than is free (the scheduler's NodeResourcesFit
+// plugin, with the kubelet's wording). Extended resources that the node lacks entirely are ignored
+// (removeMissingExtendedResources).
 func (kl *Kubelet) lacks(pod *corev1.Pod, others *activePods, node *corev1.Node) (list []shortage) {
 	capacity := node.Status.Allocatable
 	if capacity == nil {
 		capacity = kl.node.capacity
 	}
 	limit := capacity.Pods().Value()
-	if int64(len(kl.known.order)) >= limit && int64(len(others.list())+1) > limit { // the pod may be among the known
+	if int64(len(kl.known.order)) >= limit && int64(len(others.list())+1) > limit { // the pod being admitted may already be among the known pods
 		list = append(list, shortage{corev1.ResourcePods, 1, int64(len(others.list())), limit})
 	}
 	for _, name := range requested(pod) {
@@ -147,13 +150,14 @@ func (kl *Kubelet) lacks(pod *corev1.Pod, others *activePods, node *corev1.Node)
 	return list
 }
 
-// requested names the resources that a pod may ask for: the common ones, then others by name.
+// requestedResources returns the resource names to check for a pod: the standard ones first, then the others sorted by
+// name.
 func requested(pod *corev1.Pod) []corev1.ResourceName {
 	common := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage}
 	names := common
 	for _, list := range [][]corev1.Container{pod.Spec.Containers, pod.Spec.InitContainers} {
 		for i := range list {
-			for name := range list[i].Resources.Requests { // any order: sorted below
+			for name := range list[i].Resources.Requests { // any order: the names are sorted below
 				if !slices.Contains(names, name) {
 					names = append(names, name)
 				}
@@ -164,7 +168,8 @@ func requested(pod *corev1.Pod) []corev1.ResourceName {
 	return names
 }
 
-// request is what a pod asks for: its containers and sidecars together, or its largest init container.
+// podRequest returns a pod's effective request for a resource: the sum over its containers and sidecars, or its largest
+// init container if that is more, plus the overhead.
 func request(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
 	var sum resource.Quantity
 	for i := range pod.Spec.Containers {

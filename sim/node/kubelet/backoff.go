@@ -6,7 +6,7 @@ import (
 	"ksim/sim"
 )
 
-// backoff remembers, by key, how long to wait after what failed (client-go util/flowcontrol/backoff.go, v0.36).
+// backoff tracks an exponential backoff for each key (client-go util/flowcontrol/backoff.go, v0.36).
 type backoff struct {
 	initial, max, expires time.Duration
 	entries               map[string]*backoffEntry
@@ -29,7 +29,8 @@ func (b *backoff) fresh(key string, event sim.Time) *backoffEntry {
 	return e
 }
 
-// left returns how long the wait after an event still lasts (IsInBackOffSince); 0 when it is over.
+// remaining returns how much of the backoff after a failure at time event is left, or 0 if it has expired
+// (IsInBackOffSince).
 func (b *backoff) left(key string, event, now sim.Time) time.Duration {
 	e := b.fresh(key, event)
 	if e == nil {
@@ -38,7 +39,7 @@ func (b *backoff) left(key string, event, now sim.Time) time.Duration {
 	return max(0, event.Add(e.wait).Sub(now))
 }
 
-// wait returns the length of the current wait.
+// delay returns the key's current backoff duration.
 func (b *backoff) wait(key string) time.Duration {
 	if e := b.entries[key]; e != nil {
 		return e.wait
@@ -46,7 +47,7 @@ func (b *backoff) wait(key string) time.Duration {
 	return 0
 }
 
-// next doubles the wait, or begins anew (Next).
+// next doubles the key's backoff, or resets it to the initial value if the entry has expired (Next).
 func (b *backoff) next(key string, event, now sim.Time) {
 	e := b.fresh(key, event)
 	if e == nil {

@@ -17,7 +17,7 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// bench is an API server and one node's machine with containerd and a kubelet.
+// fixture is a test cluster: a minimal API server, and one machine that runs containerd and a kubelet.
 type bench struct {
 	t       testing.TB
 	kernel  *sim.Kernel
@@ -74,7 +74,8 @@ func (b *bench) run(d time.Duration) {
 
 func secondsOf(n int64) time.Duration { return time.Duration(n) * time.Second }
 
-// pod makes a pod bound to the node, with one container c of that command and annotation.
+// testPod returns a pod bound to the test node. It has one container, c, with the given command and behavior
+// annotation.
 func testPod(name, command, behaviour string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: corev1.PodSpec{NodeName: testNode, RestartPolicy: corev1.RestartPolicyAlways,
@@ -105,7 +106,7 @@ func (b *bench) node() *corev1.Node {
 	return node
 }
 
-// life tells what happened to a pod's object since t, one line a write.
+// podHistory returns the state changes of a pod's object since the given time, one line per change.
 func (b *bench) life(name string, since sim.Time) []string {
 	var lines []string
 	last := ""
@@ -163,7 +164,7 @@ func stateText(s corev1.ContainerState) string {
 	return "none"
 }
 
-// leases returns the times of lease writes since t, in seconds.
+// leaseWriteTimes returns the times of Lease writes, in seconds after since.
 func (b *bench) leases(since sim.Time) []float64 {
 	var list []float64
 	for _, w := range b.server.writes {
@@ -174,7 +175,7 @@ func (b *bench) leases(since sim.Time) []float64 {
 	return list
 }
 
-// events returns the reasons of a pod's trace events by the kubelet.
+// eventReasons returns the reasons of the kubelet's trace events about an object.
 func (b *bench) events(object string) []string {
 	var list []string
 	for _, e := range b.kernel.Trace().Events() {

@@ -18,23 +18,24 @@ import (
 	"ksim/sim/node/kubelet/configfile/v1beta1"
 )
 
-// Models how the kubelet reads its flags and its configuration file (cmd/kubelet/app, pkg/kubelet/kubeletconfig/
-// configfiles, util/codec, v1.36). Leaves out: checks of what has no effect here, other than of its type.
+// Models how the kubelet parses its flags and configuration file (cmd/kubelet/app,
+// pkg/kubelet/kubeletconfig/configfiles, util/codec, v1.36). Leaves out: validation, beyond type checks, of settings
+// that have no effect in the simulation.
 
-// Options is what the machine that a kubelet runs on is like, and where it finds its neighbours.
+// Options describe the machine that a kubelet runs on and the components that it depends on.
 type Options struct {
 	Runtime *containerd.Runtime
 	Release *api.Release
-	// Capacity is the machine's: cpu, memory, pods, ephemeral-storage. Missing ones have defaults.
+	// Capacity is the machine's cpu, memory, pods and ephemeral-storage capacity. Missing resources get defaults.
 	Capacity corev1.ResourceList
-	// Allocatable is what pods can have of it. What is missing follows from the capacity.
+	// Allocatable is the part of Capacity that is available to pods. Missing resources are derived from Capacity.
 	Allocatable corev1.ResourceList
-	OS          corev1.OSName // of the machine; "": linux
-	// Client replaces the client of the kubeconfig, for tests.
+	OS          corev1.OSName // the machine's operating system; "" means linux
+	// Client, if set, replaces the client built from the kubeconfig. It is used in tests.
 	Client func(p *hardware.Process) api.Client
 }
 
-// config is the kubelet's configuration: its flags and its file.
+// config is the kubelet's configuration, merged from its flags and its configuration file.
 type config struct {
 	kubeconfig         string
 	configFile         string
@@ -43,7 +44,7 @@ type config struct {
 	staticPodPath      string
 	clientCAFile       string
 	runtimeEndpoint    string
-	imageEndpoint      string // "": that of the runtime
+	imageEndpoint      string // "" means the same as runtimeEndpoint
 	labels             map[string]string
 	taints             []corev1.Taint
 	registerNode       bool
@@ -60,11 +61,11 @@ type config struct {
 	events             requestLimit
 	registerTaintTexts []string
 	labelText          string
-	unknown            error // what the configuration file has that nobody knows
-	thresholds         error // what is wrong with those of eviction
+	unknown            error // the strict decoding error for unknown fields in the configuration file
+	thresholds         error // the validation error for the eviction thresholds
 }
 
-// Defaults: pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36.
+// defaultConfig returns the defaults from pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36.
 func defaultConfig(release *api.Release) config {
 	return config{
 		runtimeEndpoint: "unix://" + runtimeSocket,
@@ -81,7 +82,7 @@ func defaultConfig(release *api.Release) config {
 	}
 }
 
-// flags declares the kubelet's flags of a release (cmd/kubelet/app/options, v1.36).
+// flags declares the kubelet's flags in a minor release (cmd/kubelet/app/options, v1.36).
 func (c *config) flags(minor int) *controlplane.Flags {
 	f := controlplane.NewFlags("kubelet")
 	f.StringVar(&c.kubeconfig, "kubeconfig", c.kubeconfig, "")
@@ -115,7 +116,7 @@ func (c *config) flags(minor int) *controlplane.Flags {
 		"runtime-request-timeout", "seccomp-default", "serialize-image-pulls", "streaming-connection-idle-timeout",
 		"system-cgroups", "system-reserved", "tls-cert-file", "tls-private-key-file", "topology-manager-policy", "v",
 		"vmodule", "volume-plugin-dir")
-	if minor < 27 { // removed with dockershim's remains (cmd/kubelet/app/options/container_runtime.go)
+	if minor < 27 { // removed along with the remnants of dockershim (cmd/kubelet/app/options/container_runtime.go)
 		f.Accept("container-runtime", "pod-infra-container-image", "network-plugin", "cni-bin-dir", "cni-conf-dir")
 	} else if minor < 36 {
 		f.Accept("pod-infra-container-image")
@@ -123,23 +124,23 @@ func (c *config) flags(minor int) *controlplane.Flags {
 	return f
 }
 
-// FlagSet returns the flags of the kubelet in a minor release, for whoever checks values before a run.
+// FlagSet returns the kubelet's flags in a minor release, so that values can be validated before a run.
 func FlagSet(minor int) *controlplane.Flags {
 	c := config{}
 	return c.flags(minor)
 }
 
-// configMemo is the key of the configurations by what they were read from: the kubelets of a cluster are mostly
-// started alike, and a configuration is only read once it is there.
+// configMemo is the kernel memo key for the cache of parsed configurations. Most kubelets in a cluster have the same
+// flags and file, so these are parsed only once.
 type configMemo struct{}
 
 type readConfig struct {
-	minor      int    // of the release, which each machine has its own copy of
-	file, text string // the configuration file
+	minor      int    // the release's minor version; compared by value because each machine has its own copy of the release
+	file, text string // the path and content of the configuration file
 	config     config
 }
 
-// configOf is the configuration of a kubelet that is started with those arguments.
+// configOf returns the configuration of a kubelet that is started with the given arguments.
 func configOf(p *hardware.Process, argv []string, release *api.Release) (config, error) {
 	key := strings.Join(argv, "\x00")
 	known := p.Kernel().Memo(configMemo{}, func() any { return map[string]*readConfig{} }).(map[string]*readConfig)
@@ -150,12 +151,12 @@ func configOf(p *hardware.Process, argv []string, release *api.Release) (config,
 	if err := c.load(p, argv, release.Minor); err != nil {
 		return c, err
 	}
-	text, _ := p.Machine().Disk().ReadFile(c.configFile) // cannot fail: load has read it
+	text, _ := p.Machine().Disk().ReadFile(c.configFile) // cannot fail: load has just read the file
 	known[key] = &readConfig{release.Minor, c.configFile, string(text), c}
 	return c.on(p), nil
 }
 
-// current reports whether the machine has the same configuration file.
+// matchesDisk reports whether the process's machine has the same configuration file as the cached one.
 func (r *readConfig) current(p *hardware.Process) bool {
 	if r.file == "" {
 		return true
@@ -164,7 +165,7 @@ func (r *readConfig) current(p *hardware.Process) bool {
 	return err == nil && string(text) == r.text
 }
 
-// on fills in what follows from the machine.
+// withMachineDefaults fills in the defaults that depend on the machine, such as the node name.
 func (c config) on(p *hardware.Process) config {
 	if c.nodeName == "" {
 		c.nodeName = p.Machine().Name
@@ -172,8 +173,8 @@ func (c config) on(p *hardware.Process) config {
 	return c
 }
 
-// checkClientCA reads who signs for the kubelet's clients (InitializeTLS, cmd/kubelet/app/server.go, v1.36). The error
-// is what the kubelet prints before it exits 1.
+// checkClientCA validates the CA file for the kubelet's clients (InitializeTLS, cmd/kubelet/app/server.go, v1.36). The
+// kubelet prints the returned error and exits with status 1.
 func (c *config) checkClientCA(p *hardware.Process) error {
 	if c.clientCAFile == "" {
 		return nil
@@ -191,7 +192,8 @@ func (c *config) checkClientCA(p *hardware.Process) error {
 	return nil
 }
 
-// load parses flags and the configuration file; flags win. The error is what the kubelet prints before it exits 1.
+// load parses the flags and the configuration file; flags take precedence. The kubelet prints the returned error and
+// exits with status 1.
 func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 	if err := c.flags(minor).Parse(argv); err != nil {
 		return fmt.Errorf("failed to parse kubelet flag: %w", err)
@@ -200,7 +202,7 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 		if err := c.readFile(p); err != nil {
 			return err
 		}
-		if err := c.flags(minor).Parse(argv); err != nil { // once more, over the file; a new set, since a list would grow
+		if err := c.flags(minor).Parse(argv); err != nil { // parse the flags again to override the file; a new flag set keeps list values from being appended twice
 			return err
 		}
 	}
@@ -210,7 +212,7 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 	if c.thresholds != nil {
 		return fmt.Errorf("failed to run Kubelet: %w", c.thresholds)
 	}
-	if minor < 14 { // without Leases every status is posted
+	if minor < 14 { // without Leases, every status update is posted as the heartbeat
 		c.statusReport = c.statusUpdate
 	}
 	c.labels = map[string]string{}
@@ -229,7 +231,7 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 	return nil
 }
 
-// parseTaint reads key=value:Effect (pkg/util/taints).
+// parseTaint parses a taint in the form key=value:Effect (pkg/util/taints).
 func parseTaint(text string) (corev1.Taint, error) {
 	pair, effect, ok := strings.Cut(text, ":")
 	if !ok {
@@ -243,12 +245,12 @@ func parseTaint(text string) (corev1.Taint, error) {
 	return corev1.Taint{}, fmt.Errorf("invalid taint effect: %s", effect)
 }
 
-// Capacity returns the resources of a machine: those given, and the defaults for the others.
+// Capacity returns a machine's capacity: the given resources, plus defaults for the others.
 func Capacity(given corev1.ResourceList) corev1.ResourceList {
 	return (&Options{Capacity: given}).capacity(0)
 }
 
-// capacity fills in what the options leave open. chosen: a small server.
+// capacity returns the configured capacity with defaults filled in. The defaults are a heuristic for a small server.
 func (o *Options) capacity(maxPods int64) corev1.ResourceList {
 	list := corev1.ResourceList{
 		corev1.ResourceCPU:              resource.MustParse("4"),
@@ -258,13 +260,13 @@ func (o *Options) capacity(maxPods int64) corev1.ResourceList {
 		"hugepages-1Gi":                 resource.MustParse("0"),
 		"hugepages-2Mi":                 resource.MustParse("0"),
 	}
-	for name, quantity := range o.Capacity { // any order: fills a map
+	for name, quantity := range o.Capacity { // any order: the entries are copied into another map
 		list[name] = quantity
 	}
 	return list
 }
 
-// readFile takes the configuration file in.
+// readFile applies the settings in the configuration file.
 func (c *config) readFile(p *hardware.Process) error {
 	file, err := c.decodeFile(p)
 	if err != nil {
@@ -292,7 +294,7 @@ func (c *config) readFile(p *hardware.Process) error {
 		override(&c.crashLoopMax, *longest)
 	}
 	if override(&c.statusUpdate, file.NodeStatusUpdateFrequency) {
-		c.statusReport = c.statusUpdate // a file that says how often to update, and not how often to report, means both
+		c.statusReport = c.statusUpdate // if only the update frequency is set, it is also the report frequency
 	}
 	override(&c.statusReport, file.NodeStatusReportFrequency)
 	override(&c.syncFrequency, file.SyncFrequency)
@@ -303,7 +305,7 @@ func (c *config) readFile(p *hardware.Process) error {
 	return nil
 }
 
-// override sets what is not left at its default, 0.
+// override sets *to if from is positive, and reports whether it did.
 func override(to *time.Duration, from metav1.Duration) bool {
 	if from.Duration > 0 {
 		*to = from.Duration
@@ -311,7 +313,7 @@ func override(to *time.Duration, from metav1.Duration) bool {
 	return from.Duration > 0
 }
 
-// decodeFile reads the file (fsLoader.Load).
+// decodeFile reads and decodes the configuration file (fsLoader.Load).
 func (c *config) decodeFile(p *hardware.Process) (*v1beta1.KubeletConfiguration, error) {
 	text, err := p.Machine().Disk().ReadFile(c.configFile)
 	if err != nil {

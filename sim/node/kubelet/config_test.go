@@ -18,7 +18,7 @@ import (
 
 func TestKubeletEndsWithAConfigurationFileThatItCannotRead(t *testing.T) {
 	const head = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
-	for text, want := range map[string]string{ // any order: independent
+	for text, want := range map[string]string{ // any order: each test case is independent
 		packages.KubeletConfig: "",
 		head + "maxPods: 7\n":  "",
 		"apiVersion: kubelet.config.k8s.io/v1beta1\nknd: KubeletConfiguration\n": "failed to decode: Object 'Kind' is " +
@@ -60,7 +60,7 @@ func TestKubeletReadsOnWithoutFieldsThatItDoesNotKnow(t *testing.T) {
 }
 
 func TestKubeletEndsWithThresholdsThatItCannotRead(t *testing.T) {
-	for text, want := range map[string]string{ // any order: independent
+	for text, want := range map[string]string{ // any order: each test case is independent
 		"evictionHard: {memory.available: 100Mi, nodefs.available: 10%}": "",
 		"evictionHard: {memory.available: 5zz}":                          resource.ErrFormatWrong.Error(),
 		"evictionHard: {pid.available: -1k}": "eviction threshold " +
@@ -79,12 +79,13 @@ func TestKubeletEndsWithThresholdsThatItCannotRead(t *testing.T) {
 	}
 }
 
-// The endpoint is asked where it is said to be, by a flag or in the file; a path alone will do, and /var/run is /run.
+// The kubelet dials the endpoint from its flag or configuration file. A bare path is accepted, and /var/run equals
+// /run.
 func TestKubeletEndsWhereNoRuntimeListens(t *testing.T) {
 	const nobody = "validate service connection: validate CRI v1 runtime API for endpoint %q: rpc error: code = " +
 		`Unavailable desc = connection error: desc = "transport: Error while dialing: dial unix %s: connect: ` +
 		"no such file or directory\""
-	for endpoint, want := range map[string]string{ // any order: independent
+	for endpoint, want := range map[string]string{ // any order: each test case is independent
 		"": "",
 		"unix:///var/run/containerd/containerd.sock": "",
 		"/run/containerd/containerd.sock":            "",
@@ -114,7 +115,7 @@ func TestKubeletEndsWhereNoRuntimeListens(t *testing.T) {
 		words[len(words)-1].Line.String())
 }
 
-// configured is a process on a machine that has the text as /config.
+// processWithConfig returns a process on a machine whose /config file contains text.
 func configured(t *testing.T, text string) *hardware.Process {
 	k := sim.New(1)
 	t.Cleanup(k.Close)

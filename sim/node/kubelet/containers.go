@@ -14,10 +14,11 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models kuberuntime's SyncPod, startContainer, killContainer and the image manager (pkg/kubelet/kuberuntime, images,
-// v1.36). Leaves out: parallel pulls' limits, pull secrets, log files.
+// Models kuberuntime's SyncPod, startContainer and killContainer, and the image manager (pkg/kubelet/kuberuntime,
+// images, v1.36). Leaves out: limits on parallel pulls, image pull secrets and log files.
 
-// syncContainers does what computeActions found; done counts what it did. The error of a back-off carries its end.
+// syncContainers carries out the actions from computeActions, and returns how many it completed. A backoff error
+// includes the time at which the backoff expires.
 func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	status containerd.PodStatus) (done int, err error) {
 	a := kl.computeActions(pod, &status)
@@ -34,7 +35,7 @@ func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 			done++
 		}
 	}
-	for i := 0; i < len(a.kill) && !a.killPod; i++ { // one after the other
+	for i := 0; i < len(a.kill) && !a.killPod; i++ { // containers are killed sequentially
 		if err := kl.killContainer(p, pod, &a.kill[i], nil, nil); err != nil {
 			return done, err
 		}
@@ -51,8 +52,8 @@ func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	return done + started, err
 }
 
-// exitedRuns are the newest dead runs by container, as they are before anything is killed: a container that the kubelet
-// itself ends is held back by the end of the run before it.
+// exitedRuns returns the newest exited run of each container, by name. It is called before anything is killed, so the
+// backoff for a container that the kubelet kills is based on the previous run's exit.
 func exitedRuns(status *containerd.PodStatus) map[string]*containerd.Container {
 	var runs map[string]*containerd.Container
 	for _, c := range status.Containers {
@@ -66,7 +67,7 @@ func exitedRuns(status *containerd.PodStatus) map[string]*containerd.Container {
 	return runs
 }
 
-// sandboxFor makes the sandbox that containers start in, or takes the one that is there; nil when there is none to be.
+// sandboxFor creates the pod's sandbox or returns the existing one. It returns nil if the pod should have no sandbox.
 func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
 	before []*containerd.Sandbox) (*containerd.Sandbox, error) {
 	if !a.create {
@@ -86,8 +87,8 @@ func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
 	return sandbox, nil
 }
 
-// startAll starts what is to be started; it returns how many began. Only an init container that does not start holds up
-// those after it.
+// startAll starts the containers listed in the actions, and returns how many started. Only a failure to start an init
+// container blocks the containers after it.
 func (kl *Kubelet) startAll(p *sim.Proc, w *podWorker, pod *corev1.Pod, sandbox *containerd.Sandbox,
 	a *podActions) (done int, failed error) {
 	begin := func(spec *corev1.Container) bool {
@@ -113,15 +114,15 @@ func (kl *Kubelet) startAll(p *sim.Proc, w *podWorker, pod *corev1.Pod, sandbox 
 	return done, failed
 }
 
-// start is one container to start.
+// startSpec holds what is needed to start one container.
 type start struct {
 	pod     *corev1.Pod
 	spec    *corev1.Container
 	sandbox *containerd.Sandbox
-	exited  *containerd.Container // its last dead run, nil if there is none
+	exited  *containerd.Container // the container's last exited run; nil if there is none
 }
 
-// firstExpiry keeps the error whose back-off ends first (kubecontainer.MinBackoffExpiration).
+// firstExpiry returns whichever error's backoff expires first (kubecontainer.MinBackoffExpiration).
 func firstExpiry(a, b error) error {
 	if a == nil {
 		return b
@@ -138,19 +139,18 @@ func (kl *Kubelet) createSandbox(p *sim.Proc, pod *corev1.Pod, attempt int) (*co
 		Attempt: attempt, HostNetwork: pod.Spec.HostNetwork, GracePeriod: pod.Spec.TerminationGracePeriodSeconds})
 }
 
-// dropOldSandboxes keeps the dead sandbox that came before, whose containers tell their last state, and removes older
-// ones.
+// dropOldSandboxes removes all but the most recent dead sandbox, whose containers provide the last termination state.
 func (kl *Kubelet) dropOldSandboxes(p *sim.Proc, before []*containerd.Sandbox) {
 	if len(before) < 2 {
 		return
 	}
 	for _, s := range append([]*containerd.Sandbox(nil), before[1:]...) {
-		_ = kl.runtime.RemovePodSandbox(p, s.ID) // the next round tries again
+		_ = kl.runtime.RemovePodSandbox(p, s.ID) // a later cleanup retries the removal
 	}
 }
 
-// startContainer starts one container unless its back-off or its image is in the way; what is in the way becomes the
-// reason of its waiting state.
+// startContainer starts one container. If that fails, for example because of a backoff or an image pull error, the
+// failure becomes the container's waiting reason.
 func (kl *Kubelet) startContainer(p *sim.Proc, w *podWorker, o *start) error {
 	code, err := kl.tryStart(p, w, o)
 	if err == nil {
@@ -164,7 +164,7 @@ func (kl *Kubelet) startContainer(p *sim.Proc, w *podWorker, o *start) error {
 	return err
 }
 
-// cannotStart tells that a container could not be made or started.
+// recordStartFailure records an Event for a container that could not be created or started.
 func (kl *Kubelet) cannotStart(in of, err error) {
 	kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: "+err.Error(), sim.Event{Level: storyFor(in.pod),
 		Message: "container " + in.container + " cannot start: " + err.Error()})
@@ -212,12 +212,12 @@ func (kl *Kubelet) tryStart(p *sim.Proc, w *podWorker, o *start) (code string, e
 	return "PostStartHookError", kl.postStart(p, pod, spec, c)
 }
 
-// configOf says what container to create (generateContainerConfig).
+// configOf builds the runtime configuration for a container (generateContainerConfig).
 func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviour) containerd.Config {
 	pod := o.pod
 	spec := o.spec
 	sandbox := o.sandbox
-	worker := kl.workers.get(pod.UID) // a container keeps its worker, not a version of its pod that is soon out of date
+	worker := kl.workers.get(pod.UID) // capture the worker rather than the pod object, which soon goes stale
 	variables := worker.environ(o)
 	config := containerd.Config{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
 		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: argvOf(spec, variables), ArgsOnly: len(spec.Command) == 0,
@@ -245,7 +245,7 @@ func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviou
 	return config
 }
 
-// tellStarted records the start; what a reader wants told of it is a restart.
+// recordStarted records the Started Event. Only restarts are shown in the timeline.
 func (kl *Kubelet) tellStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) {
 	trace := sim.Event{Level: sim.Detail, Related: "node/" + kl.config.nodeName}
 	trace.Message = "container " + spec.Name + " started"
@@ -256,7 +256,7 @@ func (kl *Kubelet) tellStarted(pod *corev1.Pod, spec *corev1.Container, c *conta
 	kl.recordIn(of{pod, spec.Name}, corev1.EventTypeNormal, "Started", kl.lifeMessage("started", spec.Name), trace)
 }
 
-// lifeMessage words a start as the release does.
+// lifecycleMessage returns the message of a Created or Started Event, as worded in the kubelet's release.
 func (kl *Kubelet) lifeMessage(what, name string) string {
 	switch minor := kl.options.Release.Minor; {
 	case minor >= 35:
@@ -269,7 +269,7 @@ func (kl *Kubelet) lifeMessage(what, name string) string {
 	return "Started container " + name
 }
 
-// dropOldRuns removes all dead runs of a container but the last (pod_container_deletor.go, containersToKeep 1).
+// dropOldRuns removes all exited runs of a container except the newest (pod_container_deletor.go, containersToKeep 1).
 func (kl *Kubelet) dropOldRuns(p *sim.Proc, uid types.UID, name string) {
 	status, err := kl.runtime.Status(uid)
 	if err != nil {
@@ -282,17 +282,17 @@ func (kl *Kubelet) dropOldRuns(p *sim.Proc, uid types.UID, name string) {
 		}
 		dead++
 		if dead > 1 {
-			_ = kl.runtime.RemoveContainer(p, c) // the next start tries again
+			_ = kl.runtime.RemoveContainer(p, c) // the next start retries the removal
 		}
 	}
 }
 
-// crashBackoff holds a container back that ended a short while ago (doBackOff).
+// crashBackoff returns an error if a recently exited container must wait before it restarts (doBackOff).
 func (kl *Kubelet) crashBackoff(pod *corev1.Pod, spec *corev1.Container, last *containerd.Container) error {
 	if last == nil || last.State != containerd.Exited {
 		return nil
 	}
-	key, now := spec.Name+"/"+spec.Image+"/"+string(pod.UID), kl.kernel.Now() // a new image ends the back-off
+	key, now := spec.Name+"/"+spec.Image+"/"+string(pod.UID), kl.kernel.Now() // the key includes the image, so changing the image resets the backoff
 	if kl.crashes.left(key, last.Finished, now) > 0 {
 		wait := kl.crashes.wait(key)
 		kl.recordIn(of{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
@@ -307,7 +307,7 @@ func (kl *Kubelet) crashBackoff(pod *corev1.Pod, spec *corev1.Container, last *c
 	return nil
 }
 
-// checkImageName returns an error if no image can have that name (pkg/util/parsers).
+// checkImageName returns an error if image is not a valid image reference (pkg/util/parsers).
 func (kl *Kubelet) checkImageName(image string) error {
 	if image != "" && image == kl.validImage {
 		return nil
@@ -319,7 +319,8 @@ func (kl *Kubelet) checkImageName(image string) error {
 	return err
 }
 
-// ensureImage pulls the image where the policy wants it (pkg/kubelet/images/image_manager.go EnsureImageExists).
+// ensureImage pulls the container's image if its pull policy requires that (pkg/kubelet/images/image_manager.go
+// EnsureImageExists).
 func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container,
 	b containerd.Behaviour) (string, error) {
 	in := of{pod, spec.Name}
@@ -332,7 +333,7 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 	present := kl.runtime.HasImage(spec.Image, b)
 	if present && spec.ImagePullPolicy != corev1.PullAlways {
 		access := ""
-		if kl.options.Release.Minor >= 35 { // KubeletEnsureSecretPulledImages
+		if kl.options.Release.Minor >= 35 { // the KubeletEnsureSecretPulledImages feature
 			access = " and can be accessed by the pod"
 		}
 		message := "Container image " + strconv.Quote(spec.Image) + " already present on machine" + access
@@ -359,7 +360,7 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 	if err != nil {
 		kl.pulls.next(key, kl.kernel.Now(), kl.kernel.Now())
 		trace := sim.Event{Level: storyFor(pod)}
-		if p.Canceled() { // nobody wants the pod any more
+		if p.Canceled() { // the pull was canceled because the pod is terminating
 			trace.Level = sim.Detail
 		}
 		kl.recordIn(in, corev1.EventTypeWarning, "Failed", fmt.Sprintf("Failed to pull image %q: %v", spec.Image, err), trace)

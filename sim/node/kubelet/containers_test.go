@@ -12,7 +12,7 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// step is a container of a pod under test.
+// testContainer returns a function that builds a container for a test pod, and adds its behavior annotation to the pod.
 func step(name, command, behaviour string, policy corev1.ContainerRestartPolicy) func(*corev1.Pod) corev1.Container {
 	return func(pod *corev1.Pod) corev1.Container {
 		c := corev1.Container{Name: name, Image: "registry.local/app:1", ImagePullPolicy: corev1.PullIfNotPresent}
@@ -39,7 +39,7 @@ func withInit(pod *corev1.Pod, steps ...func(*corev1.Pod) corev1.Container) *cor
 	return pod
 }
 
-// happened returns when containers of a pod started and ended, by name, in seconds since t.
+// containerTimes returns the start and exit times of a pod's containers by name, in seconds after since.
 func (b *bench) happened(pod string, since sim.Time) (starts, ends map[string][]float64) {
 	starts, ends = map[string][]float64{}, map[string][]float64{}
 	for _, c := range b.runtime.All() {
@@ -74,7 +74,7 @@ func TestInitContainersAndSidecarsStartInOrder(t *testing.T) {
 	assert.Contains(t, b.life("order", at)[len(b.life("order", at))-1], "Running")
 }
 
-// The pod is deleted: the sidecars end after the containers, the last first, each told by its turn.
+// When the pod is deleted, the sidecars stop after the main containers, one at a time in reverse order.
 func TestSidecarsEndLast(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -91,7 +91,7 @@ func TestSidecarsEndLast(t *testing.T) {
 	}
 }
 
-// A pod whose containers are done takes its sidecars with it, and has Succeeded when they have ended.
+// When a pod's main containers finish, its sidecars are stopped, and the pod is Succeeded once they have exited.
 func TestSidecarsDoNotKeepAPodAlive(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -118,7 +118,7 @@ func TestSidecarThatFailsItsLivenessProbeRestartsAlone(t *testing.T) {
 	assert.Equal(t, corev1.PodRunning, s.Phase)
 }
 
-// An init container that fails is tried again with the pace of a crash loop, or fails the pod.
+// A failed init container is restarted with the crash loop backoff, or fails the pod if the restart policy is Never.
 func TestFailedInitContainers(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -134,7 +134,7 @@ func TestFailedInitContainers(t *testing.T) {
 	assert.Equal(t, corev1.PodFailed, b.pod("never").Status.Phase)
 }
 
-// From v1.35 on containers have policies of their own, and rules for exit codes.
+// From v1.35 on, containers can have their own restart policy and exit code rules.
 func TestContainersRestartByTheirOwnRules(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -173,7 +173,7 @@ func TestPodFailsAtItsActiveDeadline(t *testing.T) {
 	assert.Equal(t, "DeadlineExceeded", b.pod("late").Status.Reason)
 }
 
-// A container whose postStart hook fails is killed, and its status says why it waits.
+// A container whose postStart hook fails is killed, and its status shows the waiting reason.
 func TestFailedPostStartHookKillsTheContainer(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/api"
 )
 
-// starts returns, in seconds since the bench began, when containers named c of a pod ran, and when they ended.
+// restartDelays returns the seconds between each container exit of a pod and the following start.
 func (b *bench) delays(object string) []float64 {
 	var delays []float64
 	exit := -1.0
@@ -30,7 +30,7 @@ func (b *bench) delays(object string) []float64 {
 	return delays
 }
 
-// Recorded in truth/kubelet 02: from an exit to the next start, over seven pods.
+// The expected windows from an exit to the next start were recorded over seven pods in truth/kubelet 02.
 func TestCrashLoopWaitsAsRecorded(t *testing.T) {
 	windows := [][2]float64{{0.06, 1.1}, {10, 15.1}, {20, 30.1}, {40, 60.1}, {80, 91.1}, {160, 182}, {300, 332}}
 	for seed := range uint64(6) {
@@ -60,7 +60,8 @@ func TestOldReleasesPaceRestartsByTheirOwnPeriod(t *testing.T) {
 	assert.Less(t, delays[2], 36.0)
 }
 
-// Recorded in truth/kubelet 02: after 615 s of running at once, then 10 s again.
+// Recorded in truth/kubelet 02: after running for 615s, a container restarts immediately, and the backoff starts again
+// at 10s.
 func TestBackOffBeginsAnewAfterTenMinutesOfRunning(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -73,7 +74,7 @@ func TestBackOffBeginsAnewAfterTenMinutesOfRunning(t *testing.T) {
 	}
 }
 
-// Recorded in truth/kubelet 01: tries at +0, 11, 39, 89, 180 s.
+// Recorded in truth/kubelet 01: pull attempts at 0, 11, 39, 89 and 180 seconds.
 func TestFailedPullsAreTriedAgainMoreAndMoreRarely(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)

@@ -1,16 +1,17 @@
-// Package kubelet models the kubelet: the agent that registers a machine as a Node, keeps its Lease and status fresh,
-// and runs the pods that are bound to it, or lie in its manifest directory, in the machine's containers.
+// Package kubelet models the kubelet: the agent that registers a machine as a Node, renews its Lease and status, and
+// runs the pods that are bound to the Node or defined in its static pod directory.
 //
-// It leaves out volumes beyond the time that they take and the ConfigMaps and Secrets that they need, cgroups, resource
-// managers, in-place resize, pressure of memory and PIDs, and certificates. Its HTTP server has no stats and no list of
-// pods.
+// It leaves out cgroups, resource managers, in-place resize, memory and PID pressure, and certificate rotation. Of
+// volumes, it mainly models the time to mount them and the ConfigMaps and Secrets that they need. Its HTTP server
+// serves no stats and no pod list.
 //
-// What always holds: a pod has one worker at a time, which goes through sync, terminating, terminated and never back; a
-// pod's object is deleted only after its containers have ended; what the kubelet knows of the API it has from its own
-// watches; containers outlive it.
+// A pod has one worker at a time, which moves from syncing to terminating to terminated and never back. A Pod object is
+// deleted only after its containers have exited. The kubelet knows the API's state only through its own watches.
+// Containers outlive the kubelet.
 //
-// Workers are processes; the status manager, the lease, node status, probes and timers are callbacks. What the real one
-// polls (PLEG each second, housekeeping every two, resyncs) is computed: only ticks that find something are scheduled.
+// Pod workers are simulated processes; the status manager, Lease controller, node status updates, probes and timers are
+// callbacks. The real kubelet's polling (PLEG every second, housekeeping every two seconds, resyncs) is not run tick by
+// tick: only the ticks that would find work are scheduled.
 //
 // Start reading at Main, then podWorkers.update, then Kubelet.syncPod.
 package kubelet

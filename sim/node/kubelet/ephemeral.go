@@ -7,15 +7,16 @@ import (
 )
 
 // Models ephemeral containers (pkg/kubelet/kuberuntime/kuberuntime_manager.go computePodActions, kubelet_pods.go
-// convertStatusToAPIStatus, v1.36): each is started once, also while the pod is initialized, and decides nothing about
-// the pod. Leaves out: that it sees the processes of its target alone, and the target's files in /proc.
+// convertStatusToAPIStatus, v1.36): each one starts once, even while the pod is still initializing, and does not affect
+// the pod's phase or readiness. Leaves out: restricting visible processes to the target container, and access to the
+// target's files through /proc.
 
-// ephemeral returns the i-th ephemeral container of a pod.
+// ephemeralContainer returns the pod's ephemeral container at index i.
 func ephemeral(pod *corev1.Pod, i int) *corev1.Container {
 	return (*corev1.Container)(&pod.Spec.EphemeralContainers[i].EphemeralContainerCommon)
 }
 
-// newEphemeral returns the ephemeral containers that have never run.
+// unstartedEphemeralContainers returns the pod's ephemeral containers that have never run.
 func newEphemeral(pod *corev1.Pod, status *containerd.PodStatus) (list []*corev1.Container) {
 	for i := range pod.Spec.EphemeralContainers {
 		spec := ephemeral(pod, i)
@@ -27,7 +28,7 @@ func newEphemeral(pod *corev1.Pod, status *containerd.PodStatus) (list []*corev1
 	return list
 }
 
-// ephemeral returns the statuses of the pod's ephemeral containers.
+// ephemeralStatuses returns the statuses of the pod's ephemeral containers.
 func (c *statusMaker) ephemeral() []corev1.ContainerStatus {
 	var specs []corev1.Container
 	for i := range c.pod.Spec.EphemeralContainers {

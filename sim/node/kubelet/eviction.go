@@ -12,32 +12,32 @@ import (
 )
 
 // Models the kubelet's eviction manager (pkg/kubelet/eviction/{eviction_manager,helpers}.go, v1.36) and killPodNow
-// (pod_workers.go) for a disk that is full: DiskPressure, no new pods, and one pod after the other is ended, by what it
-// asked for and by priority, until there is room. The looks every 10 s are computed. Leaves out: thresholds other than
-// nodefs.available < 10 %, which is met when nothing is left, memory, PIDs, limits of local storage, and what removing
-// images would free.
+// (pod_workers.go) for a full disk: the node reports DiskPressure, rejects new pods, and evicts pods one at a time,
+// ranked by requests and priority, until space is available. The 10-second checks are scheduled only when they would
+// find something. Leaves out: thresholds other than nodefs.available<10% (met here when the disk is completely full),
+// memory and PID pressure, local storage limits, and space freed by removing images.
 
 const (
 	evictionPeriod     = 10 * time.Second // evictionMonitoringPeriod (pkg/kubelet/kubelet.go)
 	pressureTransition = 5 * time.Minute  // evictionPressureTransitionPeriod (apis/config/v1beta1/defaults.go)
 	podCleanupPoll     = 1250 * time.Millisecond
 	podCleanupTimeout  = 30 * time.Second
-	killPodTimeout     = 10 * time.Second // killPodNow's, at least
+	killPodTimeout     = 10 * time.Second // the minimum timeout in killPodNow
 	evictedReason      = "Evicted"
 )
 
-// containerUsage is what a container that writes nothing uses of the disk. chosen.
+// containerUsage is the disk usage of a container that writes nothing. An estimate; not measured.
 const containerUsage = "24Ki"
 
-// evictionManager watches the disk.
+// evictionManager monitors the disk and evicts pods while it is full.
 type evictionManager struct {
 	kl       *Kubelet
-	observed sim.Time    // when the disk was last seen to be full, 0: never
-	cause    sim.EventID // why it is full, or has room again
+	observed sim.Time    // when the disk was last observed to be full; 0 if never
+	cause    sim.EventID // the event that filled the disk or freed space on it
 	working  bool
 }
 
-// diskPressure reports whether the node has that condition.
+// diskPressure reports whether the node has the DiskPressure condition, and starts evictions if the disk is full.
 func (m *evictionManager) diskPressure() bool {
 	now := m.kl.kernel.Now()
 	full, since, cause := m.kl.machine.Disk().FullSince()
@@ -54,7 +54,7 @@ func (m *evictionManager) diskPressure() bool {
 	return m.observed != 0 && now.Sub(m.observed) < pressureTransition
 }
 
-// reclaim ends pods while the disk is full (synchronize, waitForPodsCleanup).
+// reclaim evicts pods for as long as the disk is full (synchronize, waitForPodsCleanup).
 func (m *evictionManager) reclaim(p *sim.Proc) {
 	for m.kl.machine.Disk().Full() {
 		m.observed = p.Now()
@@ -74,7 +74,8 @@ func (m *evictionManager) reclaim(p *sim.Proc) {
 	m.working = false
 }
 
-// victim is the pod that goes first (rankDiskPressureFunc): one that uses more than it asked for, then by priority.
+// victim returns the next pod to evict (rankDiskPressureFunc): pods that exceed their requests come first, then those
+// with the lowest priority.
 func (m *evictionManager) victim() *podWorker {
 	exceeds := func(pod *corev1.Pod) bool {
 		asked, usage := request(pod, corev1.ResourceEphemeralStorage), resource.MustParse(containerUsage)
@@ -118,8 +119,8 @@ func (m *evictionManager) evict(p *sim.Proc, w *podWorker) {
 	m.kl.killNow(p, w, &one, m.kl.disrupted(evictedReason, message, message))
 }
 
-// disrupted makes the status of a pod that the kubelet itself ends. Up to v1.21 nothing else is left of the status, so
-// that kubectl lists the pod by the reason.
+// disruptedStatusFunc returns the status override for a pod that the kubelet itself terminates. Up to v1.21 the rest of
+// the status is cleared, so kubectl lists the pod with the reason as its status.
 func (kl *Kubelet) disrupted(reason, message, why string) func(*corev1.PodStatus) {
 	return func(status *corev1.PodStatus) {
 		if !kl.options.Release.KilledPodsKeepStatus {
@@ -136,16 +137,16 @@ func (kl *Kubelet) disrupted(reason, message, why string) func(*corev1.PodStatus
 	}
 }
 
-// isOver reports whether a pod's status stays as it is: up to v1.21 that of one that has ended does, from v1.17 on only
-// once no container of it runs (podIsTerminated, podAndContainersAreTerminal).
+// isStatusFinal reports whether a pod's status is no longer updated. Up to v1.21, that is the case in a terminal phase;
+// from v1.17 on, no container may be running either (podIsTerminated, podAndContainersAreTerminal).
 func (kl *Kubelet) isOver(status *corev1.PodStatus) bool {
 	runs := func(c corev1.ContainerStatus) bool { return c.State.Running != nil }
 	return !kl.options.Release.KilledPodsKeepStatus && terminalPhase(status.Phase) &&
 		(kl.options.Release.Minor < 17 || !slices.ContainsFunc(status.ContainerStatuses, runs))
 }
 
-// killNow ends a pod and waits until its containers have ended, or half as long again as they may take; grace nil: the
-// pod's own (killPodNow).
+// killNow kills a pod and waits for its containers to exit, for at most 1.5 times the grace period. If grace is nil,
+// the pod's own grace period applies (killPodNow).
 func (kl *Kubelet) killNow(p *sim.Proc, w *podWorker, grace *int64, status func(*corev1.PodStatus)) {
 	seconds := grace
 	if seconds == nil {

@@ -18,8 +18,8 @@ func asking(pod *corev1.Pod, cpu string, priority int32) *corev1.Pod {
 	return pod
 }
 
-// A disk without room: pressure is told by the next status but one, pods end one after the other, low priorities first,
-// no new ones come in, and the condition stays for five minutes after the disk has room again.
+// When the disk fills up, DiskPressure is reported within two status updates, pods are evicted one at a time with the
+// lowest priority first, and new pods are rejected. The condition persists for five minutes after space is freed.
 func TestFullDiskEndsPodsOneByOne(t *testing.T) {
 	for seed := range uint64(4) {
 		b := newBench(t, seed)
@@ -55,8 +55,8 @@ func TestFullDiskEndsPodsOneByOne(t *testing.T) {
 	}
 }
 
-// A critical pod that lacks CPU gets in when others have ended: as few as will do, BestEffort pods, which have none to
-// give, not among them.
+// A critical pod that lacks CPU is admitted after preempting as few pods as possible. BestEffort pods are spared
+// because they free no CPU.
 func TestCriticalPodsPushOthersOut(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)

@@ -16,38 +16,38 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models what a command in a container sees of its pod's settings (v1.36): variables (pkg/kubelet/kubelet_pods.go
-// makeEnvironmentVariables, pkg/kubelet/envvars), also by $(NAME) in commands and values
-// (third_party/forked/golang/expansion), and its /etc/hosts and /etc/resolv.conf. Leaves out: setHostnameAsFQDN,
-// the kubelet's settings clusterDNS and clusterDomain.
+// Models the pod settings that are visible inside a container (v1.36): environment variables
+// (pkg/kubelet/kubelet_pods.go makeEnvironmentVariables, pkg/kubelet/envvars), $(NAME) expansion in commands and values
+// (third_party/forked/golang/expansion), /etc/hosts and /etc/resolv.conf. Leaves out: setHostnameAsFQDN, and the
+// kubelet's clusterDNS and clusterDomain settings.
 
-// data is what a ConfigMap or Secret of the kubelet's cache holds.
+// sourceData returns the data of a ConfigMap or Secret in the kubelet's cache.
 func (kl *Kubelet) data(key sourceKey) map[string]string {
 	held, data := kl.sources[key], map[string]string{}
-	if held == nil { // optional, and not there
+	if held == nil { // an optional source that does not exist
 		return data
 	}
 	switch o := held.object.(type) {
 	case *corev1.ConfigMap:
 		maps.Copy(data, o.Data)
-		for name, value := range o.BinaryData { // any order: fills a map
+		for name, value := range o.BinaryData { // any order: the entries are copied into another map
 			data[name] = string(value)
 		}
 	case *corev1.Secret:
-		for name, value := range o.Data { // any order: fills a map
+		for name, value := range o.Data { // any order: the entries are copied into another map
 			data[name] = string(value)
 		}
 	}
 	return data
 }
 
-// environ returns what lists a container's variables. They are collected when somebody asks for them, or at once where
-// they come from objects that may change meanwhile.
+// environ returns a function that yields a container's environment variables. They are computed lazily, unless they
+// come from objects that could change in the meantime.
 func (w *podWorker) environ(o *start) func() map[string]string {
 	spec, sandbox := o.spec, o.sandbox
 	var all map[string]string
 	collect := func(pod *corev1.Pod) {
-		if pod.Status.PodIP == "" { // the status comes after the start
+		if pod.Status.PodIP == "" { // the pod IP appears in the status only after the container has started
 			known := *pod
 			known.Status.PodIP = sandbox.IP
 			if sandbox.HostNetwork {
@@ -86,7 +86,7 @@ func (kl *Kubelet) variables(pod *corev1.Pod, spec *corev1.Container) map[string
 		case from.SecretRef != nil:
 			key.secret, key.name = true, from.SecretRef.Name
 		}
-		for name, value := range kl.data(key) { // any order: fills a map
+		for name, value := range kl.data(key) { // any order: the entries are copied into another map
 			all[from.Prefix+name] = value
 		}
 	}
@@ -115,7 +115,7 @@ func (kl *Kubelet) variables(pod *corev1.Pod, spec *corev1.Container) map[string
 	return all
 }
 
-// serviceVariables are those by which a container finds a service (envvars.FromServices).
+// serviceVariables adds the environment variables through which a container discovers a Service (envvars.FromServices).
 func serviceVariables(into map[string]string, service *corev1.Service) {
 	ip := service.Spec.ClusterIP
 	if ip == "" || ip == corev1.ClusterIPNone || len(service.Spec.Ports) == 0 {
@@ -148,10 +148,10 @@ func serviceVariables(into map[string]string, service *corev1.Service) {
 	}
 }
 
-// reference is $(NAME), or $$, which stands for a $.
+// variableReference matches $(NAME), or $$, which is an escaped $.
 var reference = regexp.MustCompile(`\$(\$|\([^)]*\))`)
 
-// expanded puts variables in place of their references; one that is not set leaves its reference.
+// expandVariables replaces $(NAME) references with their values. References to unset variables are left unchanged.
 func expanded(text string, variables func() map[string]string) string {
 	if !strings.Contains(text, "$") {
 		return text
@@ -167,7 +167,7 @@ func expanded(text string, variables func() map[string]string) string {
 	})
 }
 
-// argvOf is the command of a container with its arguments (container.ExpandContainerCommandAndArgs).
+// argvOf returns a container's command and arguments with variables expanded (container.ExpandContainerCommandAndArgs).
 func argvOf(spec *corev1.Container, variables func() map[string]string) []string {
 	argv := append(append([]string(nil), spec.Command...), spec.Args...)
 	for i := range argv {
@@ -176,7 +176,8 @@ func argvOf(spec *corev1.Container, variables func() map[string]string) []string
 	return argv
 }
 
-// fieldOf is what the downward API gives (pkg/kubelet/kubelet_pods.go podFieldSelectorRuntimeValue, pkg/fieldpath).
+// podFieldValue returns the downward API value of a pod field (pkg/kubelet/kubelet_pods.go
+// podFieldSelectorRuntimeValue, pkg/fieldpath).
 func fieldOf(pod *corev1.Pod, field string) (value string, known bool) {
 	if name, rest, found := strings.Cut(field, "['"); found {
 		from := map[string]map[string]string{"metadata.labels": pod.Labels, "metadata.annotations": pod.Annotations}[name]
@@ -196,8 +197,8 @@ func fieldOf(pod *corev1.Pod, field string) (value string, known bool) {
 	return value, known
 }
 
-// resourceOf is what the downward API gives of a container's resources (pkg/api/v1/resource/helpers.go). Without a
-// limit it is what the node has.
+// resourceFieldValue returns the downward API value of a container resource (pkg/api/v1/resource/helpers.go). An unset
+// limit defaults to the node's allocatable amount.
 func (kl *Kubelet) resourceOf(pod *corev1.Pod, container string, ref *corev1.ResourceFieldSelector) string {
 	spec := containerSpec(pod, cmp.Or(ref.ContainerName, container))
 	if spec == nil {
@@ -215,7 +216,7 @@ func (kl *Kubelet) resourceOf(pod *corev1.Pod, container string, ref *corev1.Res
 	return strconv.FormatInt((value.MilliValue()+divisor-1)/divisor, 10)
 }
 
-// hostname is the name of the host that a pod sees.
+// hostname returns the hostname that a pod sees.
 func (kl *Kubelet) hostname(pod *corev1.Pod) string {
 	if pod.Spec.HostNetwork {
 		return kl.machine.Name
@@ -223,12 +224,12 @@ func (kl *Kubelet) hostname(pod *corev1.Pod) string {
 	return cmp.Or(pod.Spec.Hostname, pod.Name)
 }
 
-// hosts is a pod's /etc/hosts (pkg/kubelet/kubelet_pods.go managedHostsFileContent).
+// hostsFile returns the content of a pod's /etc/hosts (pkg/kubelet/kubelet_pods.go managedHostsFileContent).
 func (kl *Kubelet) hosts(pod *corev1.Pod, ip string) string {
 	text := "# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n"
 	switch name := kl.hostname(pod); {
 	case pod.Spec.HostNetwork:
-		own, _ := kl.machine.Disk().ReadFile("/etc/hosts") // the machine may have none
+		own, _ := kl.machine.Disk().ReadFile("/etc/hosts") // the machine may have no hosts file
 		text = "# Kubernetes-managed hosts file (host network).\n" + string(own)
 	case pod.Spec.Subdomain != "":
 		text += fmt.Sprintf("%s\t%s.%s.%s.svc.cluster.local\t%[2]s\n", ip, name, pod.Spec.Subdomain, pod.Namespace)
@@ -244,10 +245,10 @@ func (kl *Kubelet) hosts(pod *corev1.Pod, ip string) string {
 	return text
 }
 
-// clusterDNS is the address of the Service kube-dns in kubeadm's default range.
+// clusterDNS is the IP address of the kube-dns Service in kubeadm's default Service range.
 const clusterDNS = "10.96.0.10"
 
-// resolvConf is a pod's /etc/resolv.conf (pkg/kubelet/network/dns/dns.go GetPodDNS).
+// resolvConf returns the content of a pod's /etc/resolv.conf (pkg/kubelet/network/dns/dns.go GetPodDNS).
 func (kl *Kubelet) resolvConf(pod *corev1.Pod) (text string) {
 	var servers, search, options []string
 	if policy := pod.Spec.DNSPolicy; policy == corev1.DNSClusterFirstWithHostNet ||
@@ -255,7 +256,7 @@ func (kl *Kubelet) resolvConf(pod *corev1.Pod) (text string) {
 		servers, options = []string{clusterDNS}, []string{"ndots:5"}
 		search = []string{pod.Namespace + ".svc.cluster.local", "svc.cluster.local", "cluster.local"}
 	} else if policy != corev1.DNSNone {
-		machines, _ := kl.machine.Disk().ReadFile("/etc/resolv.conf") // without it the pod has no name server
+		machines, _ := kl.machine.Disk().ReadFile("/etc/resolv.conf") // if the file is missing, the pod has no name server
 		text = string(machines)
 	}
 	if own := pod.Spec.DNSConfig; own != nil {
@@ -280,7 +281,8 @@ func (kl *Kubelet) resolvConf(pod *corev1.Pod) (text string) {
 	return text
 }
 
-// userOf is whom a container runs as (pkg/securitycontext DetermineEffectiveSecurityContext). Images run as root here.
+// userOf returns the user and groups that a container runs as (pkg/securitycontext DetermineEffectiveSecurityContext).
+// All images default to root here.
 func userOf(pod *corev1.Pod, spec *corev1.Container) (user program.User) {
 	if s := pod.Spec.SecurityContext; s != nil {
 		user = program.User{UID: ptr.Deref(s.RunAsUser, 0), GID: ptr.Deref(s.RunAsGroup, 0), Groups: s.SupplementalGroups}
@@ -294,7 +296,7 @@ func userOf(pod *corev1.Pod, spec *corev1.Container) (user program.User) {
 	return user
 }
 
-// seesOthers reports whether a container shares the processes of others in its pod.
+// sharesProcessNamespace reports whether a container can see the processes of other containers in its pod.
 func seesOthers(pod *corev1.Pod, name string) bool {
 	return ptr.Deref(pod.Spec.ShareProcessNamespace, false) || slices.ContainsFunc(pod.Spec.EphemeralContainers,
 		func(e corev1.EphemeralContainer) bool { return e.Name == name && e.TargetContainerName != "" })

@@ -17,8 +17,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// A whole control plane under a kubelet: its programs are static pods, which have mirror pods, answer their probes,
-// and are restarted when they are killed; a pod of a worker runs half a second after it was created.
+// A kubelet runs a whole control plane as static pods, which get mirror pods, pass their probes and restart when
+// killed. A pod on a worker is running half a second after its creation.
 func TestKubeletRunsAControlPlane(t *testing.T) {
 	k := sim.New(1)
 	defer k.Close()

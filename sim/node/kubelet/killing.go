@@ -14,10 +14,10 @@ import (
 )
 
 // Models kuberuntime's killPodWithSyncResult and killContainer, and lifecycle hooks (pkg/kubelet/kuberuntime,
-// lifecycle, v1.36): hooks inside the grace period, never less than 2 s for the runtime, sidecars last. Leaves out:
-// hooks over HTTP.
+// lifecycle, v1.36): hooks count against the grace period, the runtime always gets at least 2 seconds, and sidecars
+// stop last. Leaves out: HTTP hooks.
 
-// killPod stops all containers of a pod, then its sandboxes. pod is nil for one that only the runtime knows.
+// killPod stops all of a pod's containers and then its sandboxes. pod is nil for an orphan that only the runtime knows.
 func (kl *Kubelet) killPod(p *sim.Proc, pod *corev1.Pod, status containerd.PodStatus, override *int64) error {
 	var kills []containerKill
 	for _, c := range status.Containers {
@@ -55,8 +55,8 @@ func containerSpec(pod *corev1.Pod, name string) *corev1.Container {
 	return nil
 }
 
-// killContainers stops containers side by side and waits until all have ended. Sidecars end after the containers that
-// they serve, the last of them first, if the grace period lasts that long (kuberuntime_termination_order.go).
+// killContainers stops containers concurrently and waits until all have exited. Sidecars stop after the main
+// containers, in reverse order, as long as the grace period allows (kuberuntime_termination_order.go).
 func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containerKill, override *int64) error {
 	switch len(kills) {
 	case 0:
@@ -90,7 +90,7 @@ func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containe
 	return turn.failed
 }
 
-// sidecarsOf returns the sidecars among the containers to kill, the last of the spec first.
+// sidecarsOf returns the sidecars among the containers to kill, in reverse spec order.
 func sidecarsOf(pod *corev1.Pod, kills []containerKill) (list []*containerKill) {
 	if pod == nil {
 		return nil
@@ -105,11 +105,11 @@ func sidecarsOf(pod *corev1.Pod, kills []containerKill) (list []*containerKill) 
 	return list
 }
 
-// killTurn is the order in which the containers of a pod end (terminationOrdering).
+// terminationOrdering coordinates the order in which a pod's containers stop, like the upstream type of the same name.
 type killTurn struct {
 	left     int
-	main     int              // containers that have not ended
-	sidecars []*containerKill // that have not, in order
+	main     int              // the number of main containers that have not exited yet
+	sidecars []*containerKill // the sidecars that have not exited yet, in termination order
 	waiting  []*sim.Future[struct{}]
 	failed   error
 }
@@ -131,14 +131,15 @@ func (t *killTurn) ended(kill *containerKill, err error) {
 	}
 }
 
-// wait waits until another container has ended.
+// wait blocks until another container exits or the timeout expires.
 func (t *killTurn) wait(p *sim.Proc, within time.Duration) {
 	f := sim.NewFuture[struct{}]()
 	t.waiting = append(t.waiting, f)
-	_, _ = f.Await(p, within) // whoever waits looks again
+	_, _ = f.Await(p, within) // callers check their condition again after a wakeup or a timeout
 }
 
-// of waits for the turn of a container, at most that long; it returns how long it waited, in whole seconds.
+// waitForTurn blocks until the container may be stopped, or the timeout expires. It returns the time waited, truncated
+// to whole seconds.
 func (t *killTurn) of(p *sim.Proc, kill *containerKill, within time.Duration) time.Duration {
 	began := p.Now()
 	for !p.Canceled() && slices.Contains(t.sidecars, kill) && (t.main > 0 || t.sidecars[0] != kill) {
@@ -151,7 +152,8 @@ func (t *killTurn) of(p *sim.Proc, kill *containerKill, within time.Duration) ti
 	return p.Now().Sub(began).Truncate(time.Second)
 }
 
-// killContainer stops one container, after its hook and when its turn has come; nil: it need not wait for others.
+// killContainer runs a container's preStop hook, waits for its turn and stops it. If turn is nil, it does not wait for
+// other containers.
 func (kl *Kubelet) killContainer(p *sim.Proc, pod *corev1.Pod, kill *containerKill, override *int64,
 	turn *killTurn) error {
 	grace := int64(minimumGracePeriod)
@@ -193,7 +195,7 @@ func (kl *Kubelet) gracePeriod(pod *corev1.Pod, kill *containerKill) int64 {
 	return minimumGracePeriod
 }
 
-// preStop runs the hook, at most as long as the grace period; it returns the whole seconds that it took.
+// preStop runs the preStop hook for at most the grace period, and returns the time it took, truncated to whole seconds.
 func (kl *Kubelet) preStop(p *sim.Proc, pod *corev1.Pod, kill *containerKill, grace time.Duration) time.Duration {
 	began := p.Now()
 	if status, output := runHook(p, kill.spec.Lifecycle.PreStop, kill.container, grace); status != 0 {
@@ -202,7 +204,8 @@ func (kl *Kubelet) preStop(p *sim.Proc, pod *corev1.Pod, kill *containerKill, gr
 	return p.Now().Sub(began).Truncate(time.Second)
 }
 
-// hookFailed tells of a failed hook; the details are in the container's status alone, from v1.26 on.
+// recordHookFailure records an Event for a failed hook. From v1.26 on, the details appear only in the container's
+// status.
 func (kl *Kubelet) hookFailed(pod *corev1.Pod, which string, hook *corev1.LifecycleHandler, status int, output string) {
 	message := which + "Hook failed"
 	if kl.options.Release.Minor < 26 {
@@ -216,8 +219,8 @@ func hookError(pod *corev1.Pod, hook *corev1.LifecycleHandler, status int, outpu
 		"message: %q", hook.Exec.Command, formatPod(pod), strings.Join(hook.Exec.Command, " "), status, output)
 }
 
-// postStart runs the hook after a start; the container is killed when it fails. Nobody ends a hook that hangs but the
-// container.
+// postStart runs the postStart hook and kills the container if it fails. There is no timeout: a hanging hook ends only
+// with its container.
 func (kl *Kubelet) postStart(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) error {
 	if spec.Lifecycle == nil || spec.Lifecycle.PostStart == nil {
 		return nil
@@ -234,14 +237,14 @@ func (kl *Kubelet) postStart(p *sim.Proc, pod *corev1.Pod, spec *corev1.Containe
 	return errors.New(hookError(pod, spec.Lifecycle.PostStart, status, output))
 }
 
-// runHook runs a hook, no longer than within: its command, or its sleep. What is neither takes no time and succeeds.
+// runHook runs an exec or sleep hook for at most timeout. Any other kind of hook succeeds immediately.
 func runHook(p *sim.Proc, hook *corev1.LifecycleHandler, c *containerd.Container, within time.Duration) (status int,
 	output string) {
 	switch {
 	case hook.Sleep != nil:
 		p.Sleep(min(time.Duration(hook.Sleep.Seconds)*time.Second, within))
 	case hook.Exec != nil:
-		e, _ := c.Exec(p, hook.Exec.Command, "", within) // one that takes too long is not waited for, and no failure
+		e, _ := c.Exec(p, hook.Exec.Command, "", within) // a hook that times out is abandoned and does not count as failed
 		return e.Status, e.Stdout + e.Stderr
 	}
 	return 0, ""

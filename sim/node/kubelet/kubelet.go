@@ -17,7 +17,8 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models the kubelet (pkg/kubelet, v1.36): Kubelet.Run, syncLoop, the pod sources. Leaves out: what doc.go says.
+// Models the kubelet's main loop (pkg/kubelet, v1.36): Kubelet.Run, syncLoop and the pod sources. Leaves out: cgroups,
+// resource managers, in-place resize, and memory and PID pressure.
 
 const (
 	relistPeriod       = time.Second      // genericPlegRelistPeriod (pkg/kubelet/kubelet.go)
@@ -26,10 +27,10 @@ const (
 	backOffPeriod      = 10 * time.Second // pkg/kubelet/kubelet.go
 	statusSyncPeriod   = 10 * time.Second // pkg/kubelet/status/status_manager.go
 	sourceWaitPeriod   = time.Second      // WaitForAPIServerSyncPeriod (pkg/kubelet/config/apiserver.go)
-	minimumGracePeriod = 2                // seconds (kuberuntime_manager.go minimumGracePeriodInSeconds)
+	minimumGracePeriod = 2                // in seconds (kuberuntime_manager.go minimumGracePeriodInSeconds)
 )
 
-// Kubelet is one run of the kubelet.
+// Kubelet holds the state of one kubelet process, from its start to its exit.
 type Kubelet struct {
 	process *hardware.Process
 	machine *hardware.Machine
@@ -41,22 +42,22 @@ type Kubelet struct {
 	client  api.Client
 	runtime *containerd.Runtime
 	events  *controlplane.Recorder
-	// The client without a rate limit.
+	// The client for Lease and Node status updates, which has no rate limit.
 	heartbeat api.Client
 
 	nodes    *controlplane.Informer[*corev1.Node]
 	services *controlplane.Informer[*corev1.Service]
 	pods     *controlplane.Informer[*corev1.Pod]
 
-	began     sim.Time // main
+	began     sim.Time // when Main was called
 	startedBy sim.EventID
-	loop      sim.Time // phase of the sync loop's tickers and of PLEG
-	running   bool     // the sync loop runs
+	loop      sim.Time // the time of the first tick of the sync loop's tickers and of PLEG
+	running   bool     // the sync loop has started
 	known     podManager
 	workers   podWorkers
 	resyncs   resyncs
 	status    statusManager
-	// The last name of an image that was found to be valid.
+	// The last image name that passed validation, cached to avoid parsing it again.
 	validImage string
 	probes     proberManager
 	node       nodeStatus
@@ -64,19 +65,19 @@ type Kubelet struct {
 	eviction   evictionManager
 	lease      leaseController
 	static     fileSource
-	apiReady   bool // the API source has reported
+	apiReady   bool // the API server pod source has synced
 	fileReady  bool
 	clean      sim.Timer
-	crashes    backoff // of containers
-	pulls      backoff // of images
+	crashes    backoff // the restart backoff for containers
+	pulls      backoff // the backoff for image pulls
 	sources    map[sourceKey]*heldSource
-	claimDirs  map[api.Key]string // where the volumes of claims lie
+	claimDirs  map[api.Key]string // the host directory of each PersistentVolumeClaim's volume
 	relists    relists
 	shutdown   nodeShutdown
-	hostIPs    []corev1.HostIP // of every pod here
+	hostIPs    []corev1.HostIP // the hostIPs value shared by all pod statuses on this node
 }
 
-// Main is the kubelet's main function. It exits 1 when flags or files are wrong.
+// Main is the kubelet's main function. The process exits with status 1 if its flags or files are invalid.
 func Main(p *hardware.Process, argv []string, options Options) {
 	config, err := configOf(p, argv, options.Release)
 	if config.unknown != nil {
@@ -110,14 +111,14 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.resyncs.kl = kl
 	kl.resyncs.random = kl.random
 	kl.eviction.kl = kl
-	kl.scope.OnKill(func() { kl.rand() }) // the next kubelet goes on with the stream
+	kl.scope.OnKill(func() { kl.rand() }) // sync the random stream, which the next kubelet on this machine continues
 	p.OnTerm(func() { p.Exit(0, "terminated") })
 	p.Publish(kl)
-	// Measured: what a kubelet does before it runs takes a third of a second (truth/kubelet 05a, 06b).
+	// Measured: the kubelet's initialization takes a third of a second (truth/kubelet 05a, 06b).
 	kl.scope.After(kl.random.Between(310*time.Millisecond, 370*time.Millisecond), "kubelet run", kl.runWithRuntime)
 }
 
-// runWithRuntime goes on when the container runtime answers; without it the kubelet ends (PreInitRuntimeService).
+// runWithRuntime starts the kubelet if the container runtime responds, and exits otherwise (PreInitRuntimeService).
 func (kl *Kubelet) runWithRuntime() {
 	if err := kl.config.checkEndpoints(); err != nil {
 		kl.process.Exit(1, "failed to run Kubelet: "+err.Error())
@@ -144,20 +145,20 @@ func (kl *Kubelet) connect() error {
 	if err != nil {
 		return err
 	}
-	if config.Expires != 0 && kl.machine.Clock().Now().Unix() > config.Expires { // it would have to join anew
+	if config.Expires != 0 && kl.machine.Clock().Now().Unix() > config.Expires { // with an expired certificate, the node would have to join again
 		return errNoBootstrap
 	}
 	config.UserAgent = "kubelet/" + kl.options.Release.Version()
 	return kl.useClient(controlplane.NewClient(kl.process, config))
 }
 
-// errNoBootstrap ends a kubelet whose certificate has expired while it was not there to renew it
+// errNoBootstrap is the fatal error of a kubelet whose certificate expired while it was not running to renew it
 // (cmd/kubelet/app/server.go buildKubeletClientConfig).
 var errNoBootstrap = errors.New("unable to load bootstrap kubeconfig: stat /etc/kubernetes/bootstrap-kubelet.conf: " +
 	"no such file or directory")
 
-// crashResetAfter: a container that ran that long begins anew (client-go flowcontrol hasExpired: 2 x max; fixed 10
-// min from v1.32, pkg/kubelet/kubelet.go).
+// crashResetAfter returns how long a container must run for its restart backoff to reset: twice the maximum backoff
+// (client-go flowcontrol hasExpired), or a fixed 10 minutes from v1.32 on (pkg/kubelet/kubelet.go).
 func (kl *Kubelet) crashResetAfter() time.Duration {
 	if kl.options.Release.Minor >= 32 {
 		return 10 * time.Minute
@@ -165,7 +166,7 @@ func (kl *Kubelet) crashResetAfter() time.Duration {
 	return 2 * kl.config.crashLoopMax
 }
 
-// run is Kubelet.Run: it starts everything that goes on by itself.
+// run starts all of the kubelet's background loops, like upstream's Kubelet.Run.
 func (kl *Kubelet) run() {
 	selector := fields.OneTermEqualSelector("metadata.name", kl.config.nodeName)
 	kl.nodes = controlplane.NewInformer[*corev1.Node](kl.client, controlplane.InformerConfig{Resource: api.Nodes,
@@ -193,11 +194,11 @@ func (kl *Kubelet) run() {
 	kl.serveHealth()
 }
 
-// waitForNode begins to watch pods once the Node is known, asked each second (pkg/kubelet/config/apiserver.go);
-// without a Node in the API the empty answer counts as well.
+// waitForNode starts the pod watch once the Node informer has synced, which upstream checks every second
+// (pkg/kubelet/config/apiserver.go). An empty list also counts as synced.
 func (kl *Kubelet) waitForNode() {
 	if !kl.nodes.HasSynced() {
-		// The next of the once-a-second looks after the list has come.
+		// Continue at the first once-per-second check after the list arrives.
 		kl.nodes.OnSync(func() {
 			kl.scope.At(nextTick(kl.loop, kl.kernel.Now(), sourceWaitPeriod), "api source", kl.watchPods)
 		})
@@ -213,7 +214,7 @@ func (kl *Kubelet) watchPods() {
 		OnAdd:    kl.podAdded,
 		OnUpdate: kl.podUpdated,
 		OnDelete: func(pod *corev1.Pod, _ bool) { kl.podRemoved(pod) },
-		// A restore of etcd may have taken back a status that the watch had not shown yet.
+		// An etcd restore may have reverted a status update that the watch had not delivered yet.
 		OnUnchanged: kl.status.observed,
 	})
 	kl.pods.OnSync(func() {
@@ -223,10 +224,10 @@ func (kl *Kubelet) watchPods() {
 	kl.pods.Start()
 }
 
-// sourcesReady reports whether all sources of pods have reported, before which nothing is cleaned up.
+// sourcesReady reports whether all pod sources have synced. Nothing is cleaned up before then.
 func (kl *Kubelet) sourcesReady() bool { return kl.apiReady && kl.fileReady }
 
-// nextTick returns the first tick of a period with that phase that is not before t.
+// nextTick returns the first tick at or after t of a ticker that starts at phase.
 func nextTick(phase, t sim.Time, period time.Duration) sim.Time {
 	if t <= phase {
 		return phase
@@ -235,7 +236,8 @@ func nextTick(phase, t sim.Time, period time.Duration) sim.Time {
 	return phase.Add(n * period)
 }
 
-// lastTick returns the last tick that is not after t; phase - 1 period if there was none.
+// lastTick returns the last tick at or before t of a ticker that starts at phase, or phase minus one period if t is
+// earlier.
 func lastTick(phase, t sim.Time, period time.Duration) sim.Time {
 	if t < phase {
 		return phase.Add(-period)
@@ -251,18 +253,18 @@ func (kl *Kubelet) now() metav1.Time {
 	return metav1.NewTime(kl.machine.Clock().Now().Truncate(time.Second))
 }
 
-// record writes an event about a pod.
+// record records an Event about a pod.
 func (kl *Kubelet) record(pod *corev1.Pod, kind, reason, message string, trace sim.Event) sim.EventID {
 	return kl.recordIn(of{pod, ""}, kind, reason, message, trace)
 }
 
-// of is a container of a pod, or the pod itself.
+// containerRef identifies a container in a pod, or the pod itself if container is "".
 type of struct {
 	pod       *corev1.Pod
 	container string
 }
 
-// recordIn writes an event about a container.
+// recordForContainer records an Event about a container.
 func (kl *Kubelet) recordIn(c of, kind, reason, message string, trace sim.Event) sim.EventID {
 	return kl.events.Record(controlplane.Event{Resource: api.Pods, Object: c.pod, Container: c.container, Type: kind,
 		Reason: reason, Message: message, Trace: trace})
@@ -278,7 +280,7 @@ func (kl *Kubelet) recordNode(kind, reason, message string, trace sim.Event) sim
 		Trace:   trace})
 }
 
-// storyFor is the level of what happens to a pod: the control plane's own pods and add-ons are detail.
+// traceLevelFor returns the trace level for a pod's events. Pods in kube-system are reported only as detail.
 func storyFor(pod *corev1.Pod) sim.Level {
 	if pod.Namespace == metav1.NamespaceSystem {
 		return sim.Detail

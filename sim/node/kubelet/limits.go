@@ -9,14 +9,15 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models the kubelet's three clients (cmd/kubelet/app/server.go run, v1.36): one for most things, one for events, each
-// with its rate limit, and one without any for the Lease and the Node's status. Leaves out: nothing that shows.
+// Models the kubelet's three API clients (cmd/kubelet/app/server.go run, v1.36): a general client and an Event client,
+// each with its own rate limit, and an unlimited client for the Lease and the Node status. Leaves out: nothing
+// observable.
 
-// requestLimit is --kube-api-qps and --kube-api-burst, or --event-qps and --event-burst.
+// requestLimit is a client rate limit: --kube-api-qps and --kube-api-burst, or --event-qps and --event-burst.
 type requestLimit struct{ qps, burst int32 }
 
-// defaultLimit: 50 and 100 for requests and for events; 5 and 10 before v1.27 (pkg/kubelet/apis/config/v1beta1/
-// defaults.go, v1.36 and v1.26).
+// defaultLimit returns the default rate limit for both API requests and Events: 50 QPS with a burst of 100, or 5 and 10
+// before v1.27 (pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36 and v1.26).
 func defaultLimit(minor int) requestLimit {
 	if minor < 27 {
 		return requestLimit{5, 10}
@@ -24,7 +25,7 @@ func defaultLimit(minor int) requestLimit {
 	return requestLimit{50, 100}
 }
 
-// read takes over what a configuration file says; a burst of 0 is none said.
+// applyConfig applies the values from a configuration file. A nil qps or a zero burst means unset.
 func (l *requestLimit) read(qps *int32, burst int32) {
 	if qps != nil {
 		l.qps = *qps
@@ -38,7 +39,8 @@ func (l requestLimit) limit() controlplane.RateLimit {
 	return controlplane.RateLimit{QPS: controlplane.PerThousand(l.qps) * 1000, Burst: int(l.burst)}
 }
 
-// validate refuses what the kubelet does (pkg/kubelet/apis/config/validation/validation.go, v1.36).
+// validate rejects the same invalid values as the real kubelet (pkg/kubelet/apis/config/validation/validation.go,
+// v1.36).
 func (c *config) validate() error {
 	var bad []string
 	for _, value := range []struct {
@@ -65,7 +67,7 @@ func (c *config) validate() error {
 	return errors.New("failed to validate kubelet configuration, error: [" + strings.Join(bad, ", ") + "]")
 }
 
-// useClient makes the clients, which share a connection.
+// useClient derives the kubelet's three clients from client. They share its connection.
 func (kl *Kubelet) useClient(client api.Client) error {
 	limit := kl.config.api.limit()
 	if err := limit.Check(); err != nil {

@@ -13,7 +13,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// How fast a kubelet may ask is set by its release, its file, its flags; the later wins.
+// The kubelet's rate limits default by release. The configuration file overrides the defaults, and flags override the
+// file.
 func TestRequestLimits(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -43,7 +44,7 @@ func TestRequestLimits(t *testing.T) {
 		}
 		done := false
 		b.machine.Start("test", func(p *hardware.Process) {
-			for range 2 { // the second is remembered
+			for range 2 { // the second call is served from the cache
 				c, err := configOf(p, args, api.ReleaseOf(tt.minor))
 				if tt.failure != "" {
 					assert.EqualError(t, err, tt.failure)
@@ -60,7 +61,8 @@ func TestRequestLimits(t *testing.T) {
 	}
 }
 
-// A zero in the file means the default; a flag's stays one, and only a file ties the reports to the updates.
+// A zero duration in the file means the default, whereas a zero flag stays zero. Only the file ties the report
+// frequency to the update frequency.
 func TestZeroDurationsOfTheFileAreDefaults(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -89,7 +91,7 @@ func TestZeroDurationsOfTheFileAreDefaults(t *testing.T) {
 	}
 }
 
-// Without a pause the real kubelet keeps a processor busy, and posts no more than else.
+// With an update frequency of zero, the real kubelet keeps a CPU busy but posts no more statuses than usual.
 func TestStatusWithoutPausePostsNoMore(t *testing.T) {
 	b := newBench(t, 1)
 	b.args = append(b.args, "--node-status-update-frequency=0s")
@@ -100,7 +102,8 @@ func TestStatusWithoutPausePostsNoMore(t *testing.T) {
 	assert.Less(t, b.kernel.Steps()-steps, uint64(10000))
 }
 
-// Kubelets that are started alike share one configuration, though each machine knows its release by itself.
+// Kubelets with the same arguments share one parsed configuration, even though each machine has its own copy of the
+// release.
 func TestConfigurationIsReadOnce(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -118,7 +121,7 @@ func TestConfigurationIsReadOnce(t *testing.T) {
 	assert.Equal(t, "changed", read[1].labels["a"], "the same map")
 }
 
-// Statuses and events wait for their turn, each in its own line; leases do not wait.
+// Pod statuses and Events are throttled by separate rate limiters, and Lease renewals are not throttled.
 func TestLeasesDoNotWaitForTheRateLimit(t *testing.T) {
 	b := newBench(t, 1)
 	b.args = append(b.args, "--kube-api-qps=1", "--kube-api-burst=1", "--event-qps=1", "--event-burst=2")

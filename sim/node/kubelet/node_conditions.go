@@ -13,10 +13,10 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the content of a Node's status (pkg/kubelet/nodestatus/setters.go, v1.36): conditions, and the properties of
-// the machine. Leaves out: images, pressure of memory and PIDs.
+// Models the content of a Node's status (pkg/kubelet/nodestatus/setters.go, v1.36): its conditions and the machine's
+// properties. Leaves out: the image list, and memory and PID pressure.
 
-// problem is what makes the node not ready, "" when nothing does.
+// notReadyMessage returns why the node is not ready, or "" if it is ready.
 func (n *nodeStatus) problem() string {
 	problems := n.kl.health.problems()
 	if n.storage != "" {
@@ -28,17 +28,18 @@ func (n *nodeStatus) problem() string {
 	return aggregate(problems)
 }
 
-// pressure is a condition of the node that says whether something runs out, and the event that tells of it.
+// pressureCondition is a node pressure condition together with the reason of the Event that announces it.
 type pressure struct {
 	kind                   corev1.NodeConditionType
 	status                 corev1.ConditionStatus
 	reason, message, event string
 }
 
-// compute makes the status out of what the Node has; changed ignores heartbeat times (nodeStatusHasChanged).
+// compute derives the new status from the current Node, and reports whether anything other than heartbeat times changed
+// (nodeStatusHasChanged).
 func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.NodeStatus, bool) {
 	status := new(corev1.NodeStatus)
-	*status = current.Status // what is changed below is replaced, but for the conditions
+	*status = current.Status // a shallow copy suffices: all fields except the conditions are replaced rather than modified
 	status.Conditions = append(make([]corev1.NodeCondition, 0, max(4, len(current.Status.Conditions))),
 		current.Status.Conditions...)
 	changed := n.setMachineInfo(status)
@@ -82,7 +83,7 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 			n.recordReady(ready, now.Sub(since.Time), api.CauseOf(n.kl.kernel, current))
 		}
 	}
-	if now := current.Spec.Unschedulable; now != n.cordoned { // recordNodeSchedulableEvent
+	if now := current.Spec.Unschedulable; now != n.cordoned { // as in upstream's recordNodeSchedulableEvent
 		n.cordoned = now
 		reason := "NodeSchedulable"
 		if now {
@@ -93,8 +94,8 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 	return status, changed
 }
 
-// recordReady tells that the node's condition Ready has changed, and after how long. seen is the write by which the
-// kubelet was told of the old one.
+// recordReady records a change of the node's Ready condition. after is how long the old value lasted, and seen is the
+// write through which the kubelet learned of it.
 func (n *nodeStatus) recordReady(ready corev1.NodeCondition, after time.Duration, seen sim.EventID) {
 	event := sim.Event{Level: sim.Story, Message: ready.Message, Details: sim.Details{How: "Reported"}}
 	reason := "NodeReady"
@@ -104,7 +105,7 @@ func (n *nodeStatus) recordReady(ready corev1.NodeCondition, after time.Duration
 		event.Cause = cmp.Or(n.kl.process.Recovered(n.kl.kernel.Now().Add(-max(after, 0))), seen)
 	}
 	n.kl.kernel.Because(n.kl.recordNode(corev1.EventTypeNormal, reason,
-		"Node "+n.kl.config.nodeName+" status is now: "+reason, event)) // the status is written because of that
+		"Node "+n.kl.config.nodeName+" status is now: "+reason, event)) // this Event becomes the cause of the status write
 }
 
 func (n *nodeStatus) recordStatus(event string) {
@@ -112,7 +113,7 @@ func (n *nodeStatus) recordStatus(event string) {
 		sim.Event{Level: sim.Detail})
 }
 
-// setCondition sets a condition and reports whether it differs in more than its heartbeat time.
+// setCondition sets a node condition, and reports whether anything other than its heartbeat time changed.
 func (n *nodeStatus) setCondition(status *corev1.NodeStatus, now metav1.Time, want corev1.NodeCondition) bool {
 	want.LastHeartbeatTime, want.LastTransitionTime = now, now
 	for i := range status.Conditions {
@@ -142,7 +143,8 @@ func conditionOfStatus(status *corev1.NodeStatus, kind corev1.NodeConditionType)
 	return ""
 }
 
-// setMachineInfo sets what the machine is: addresses, capacity, boot ID, versions. It tells of a reboot.
+// setMachineInfo sets the machine's addresses, capacity, boot ID and versions, and reports whether they changed. It
+// records an Event after a reboot.
 func (n *nodeStatus) setMachineInfo(status *corev1.NodeStatus) (changed bool) {
 	if old := status.NodeInfo.BootID; old != "" && old != n.info.BootID && !n.rebooted {
 		n.rebooted = true
@@ -168,7 +170,7 @@ func (n *nodeStatus) setMachineInfo(status *corev1.NodeStatus) (changed bool) {
 
 const kubeletPort = 10250
 
-// hostIP is the machine's address, or what --node-ip says.
+// hostIP returns the value of --node-ip, or else the machine's IP address.
 func (kl *Kubelet) hostIP() string {
 	if kl.config.nodeIP != "" {
 		return kl.config.nodeIP
@@ -180,7 +182,7 @@ func sameResources(a, b corev1.ResourceList) bool {
 	if len(a) != len(b) {
 		return false
 	}
-	for name, quantity := range b { // any order: all must be equal
+	for name, quantity := range b { // any order: every entry must match
 		have, ok := a[name]
 		if !ok || have.Cmp(quantity) != 0 {
 			return false

@@ -12,36 +12,37 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models the kubelet's node lease controller (component-helpers apimachinery/lease/controller.go, v0.36): renewal, five
-// immediate tries, ensure with back-off, owner reference. Leaves out: nothing that shows.
+// Models the kubelet's node Lease controller (component-helpers apimachinery/lease/controller.go, v0.36): periodic
+// renewal, five immediate attempts, creating the Lease with backoff, and its owner reference. Leaves out: nothing
+// observable.
 
 const (
 	leaseRenewFraction = 4                      // renewInterval = 0.25 x duration (pkg/kubelet/kubelet.go)
-	leaseRenewJitter   = 40                     // per mille: jitterFactor 0.04
-	maxUpdateRetries   = 5                      // controller.go
-	leaseBackoffInit   = 100 * time.Millisecond // doubled before the first wait
-	leaseBackoffMax    = 7 * time.Second        // maxBackoff
-	// min(nodeStatusUpdateFrequency, lease duration) (cmd/kubelet/app/server.go)
+	leaseRenewJitter   = 40                     // in thousandths: upstream's jitterFactor is 0.04
+	maxUpdateRetries   = 5                      // from upstream's lease/controller.go
+	leaseBackoffInit   = 100 * time.Millisecond // the initial backoff, which is doubled before the first wait
+	leaseBackoffMax    = 7 * time.Second        // upstream's maxBackoff
+	// Upstream uses min(nodeStatusUpdateFrequency, lease duration) (cmd/kubelet/app/server.go).
 	heartbeatTimeout    = 10 * time.Second
 	nodeLeaseNamespace  = corev1.NamespaceNodeLease
 	leaseControllerName = "lease"
 )
 
-// leaseController keeps the node's Lease fresh.
+// leaseController periodically renews the node's Lease.
 type leaseController struct {
 	kl      *Kubelet
 	random  *sim.Stream
 	latest  *coordinationv1.Lease
-	renewed sim.Time // when the API confirmed that last
+	renewed sim.Time // when the API server last confirmed a renewal
 	tries   int
 	backoff time.Duration
 	timeout time.Duration
 
-	orEnsure bool // of the update under way
+	orEnsure bool // whether to fall back to ensure if the in-flight update keeps failing
 	answered func(*api.Response, error)
 }
 
-// renewal is an update of a Lease in one piece of memory: half of all that an idle cluster does are renewals.
+// renewal holds a Lease update in a single allocation, because renewals are half of an idle cluster's work.
 type renewal struct {
 	lease   coordinationv1.Lease
 	renewed metav1.MicroTime
@@ -56,7 +57,7 @@ func (c *leaseController) init(kl *Kubelet) {
 
 func (c *leaseController) start() { c.Run() }
 
-// Run is one round: the renewal, or the search for a lease to renew.
+// Run performs one sync: it renews the Lease, or first gets or creates it.
 func (c *leaseController) Run() {
 	if c.latest != nil {
 		c.tries = 0
@@ -72,7 +73,8 @@ func (c *leaseController) next() {
 	c.kl.scope.AfterRun(c.random.Jitter(interval, leaseRenewJitter), leaseControllerName, c)
 }
 
-// update writes a new renewTime over the lease known last. orEnsure says that failing five times is followed by ensure.
+// update writes a new renewTime to the last known Lease. If fallBackToEnsure is set, five failed attempts are followed
+// by ensure.
 func (c *leaseController) update(orEnsure bool) {
 	r := &renewal{}
 	r.lease, r.renewed = *c.latest, metav1.NewMicroTime(c.kl.machine.Clock().Now().Truncate(time.Microsecond))
@@ -106,22 +108,22 @@ func (c *leaseController) updated(answer *api.Response, err error) {
 	}
 }
 
-// heartbeatFailed closes the kubelet's connections from the second failure in a row on, in releases that do: the server
-// behind them may be dead without anybody saying so (onRepeatedHeartbeatFailure).
+// heartbeatFailed closes the kubelet's connections from the second consecutive failure on, in releases that do so,
+// because the server behind them may have died silently (onRepeatedHeartbeatFailure).
 func (kl *Kubelet) heartbeatFailed(try int) {
 	if try > 0 && kl.options.Release.ClosesConnections {
 		controlplane.CloseConnections(kl.heartbeat)
 	}
 }
 
-// Heartbeat returns, for observers, when the API last confirmed a heartbeat: a renewal of the Lease, or a status of the
-// node. 0: none since the kubelet started.
+// Heartbeat returns when the API server last confirmed a Lease renewal or Node status update, or 0 if it has not since
+// the kubelet started.
 func (kl *Kubelet) Heartbeat() sim.Time { return max(kl.lease.renewed, kl.node.lastReport) }
 
 // NodeName returns the name of the Node that the kubelet reports for.
 func (kl *Kubelet) NodeName() string { return kl.config.nodeName }
 
-// reread fetches the lease after an optimistic lock conflict.
+// reread fetches the Lease after an update conflict, and retries the update.
 func (c *leaseController) reread(orEnsure bool) {
 	c.get(func(lease *coordinationv1.Lease, err error) {
 		if err == nil {
@@ -142,7 +144,7 @@ func (c *leaseController) get(done func(*coordinationv1.Lease, error)) {
 	})
 }
 
-// ensure gets or creates the lease, again and again with a growing wait.
+// ensure gets or creates the Lease, retrying with exponential backoff.
 func (c *leaseController) ensure() {
 	c.get(func(lease *coordinationv1.Lease, err error) {
 		switch {
@@ -164,7 +166,7 @@ func (c *leaseController) ensureLater(err error) {
 	c.kl.scope.After(c.backoff, "ensure lease", c.ensure)
 }
 
-// create makes the lease, owned by the Node. Without the Node it is left for the next round
+// create creates the Lease with the Node as its owner. If the Node cannot be read, creation is left to the next sync
 // (pkg/kubelet/util/nodelease.go).
 func (c *leaseController) create() {
 	c.kl.heartbeat.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: c.kl.config.nodeName, Within: c.timeout},

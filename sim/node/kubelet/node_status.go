@@ -18,47 +18,47 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models the kubelet's node status (pkg/kubelet/kubelet_node_status.go, v1.36): registration, reconciliation of an
-// existing Node, the status computed every 10 s, compared with the cached Node, posted when it changed or has not been
-// for 5 minutes. Leaves out: volumes in use, cloud providers.
+// Models the kubelet's Node status updates (pkg/kubelet/kubelet_node_status.go, v1.36): registration, reconciliation
+// with an existing Node, and a status that is computed every 10 seconds, compared with the cached Node, and posted if
+// it changed or 5 minutes have passed. Leaves out: volumes in use and cloud providers.
 
 const (
-	nodeStatusJitter      = 40 // per mille: wait.JitterUntil(syncNodeStatus, ..., 0.04)
+	nodeStatusJitter      = 40 // in thousandths: wait.JitterUntil(syncNodeStatus, ..., 0.04)
 	nodeStatusUpdateRetry = 5  // pkg/kubelet/kubelet.go
-	// nodeStatusTakes is what putting a status together takes. chosen: it matters only where there is no pause
-	// (--node-status-update-frequency=0s).
+	// nodeStatusComputeTime is the time needed to compute a status. An estimate that matters only when there is no pause
+	// between updates (--node-status-update-frequency=0s).
 	nodeStatusTakes      = 10 * time.Millisecond
-	registerBackoffInit  = 100 // ms (registerWithAPIServer)
+	registerBackoffInit  = 100 // in milliseconds (registerWithAPIServer)
 	registerBackoffMax   = 7 * time.Second
-	fastStatusPoll       = 100 * time.Millisecond // fastStatusUpdateOnce
+	fastStatusPoll       = 100 * time.Millisecond // the poll interval of upstream's fastStatusUpdateOnce
 	nodeReadyGracePeriod = 120 * time.Second      // pkg/kubelet/kubelet.go
 )
 
 var errRetries = errors.New("update node status exceeds retry count")
 
-// nodeStatus posts the Node's status.
+// nodeStatus registers the Node and posts its status.
 type nodeStatus struct {
 	kl         *Kubelet
 	random     *sim.Stream
 	registered bool
-	seen       *corev1.Node // as the watch has it
-	known      bool         // it was there once
-	checked    *corev1.Node // the cached Node that was last found to need no change
-	checkedFor string       // and the runtime's state then
+	seen       *corev1.Node // the Node as last seen by the watch
+	known      bool         // the watch has delivered the Node at least once
+	checked    *corev1.Node // the cached Node that was last found to need no update
+	checkedFor string       // the not-ready message at the time of that check
 	lastReport sim.Time
-	delay      time.Duration // of the next report of an unchanged status
+	delay      time.Duration // random offset added to the next periodic report of an unchanged status
 	reported   bool
 	posting    bool
-	looping    bool // the update under way is syncNodeStatus's, which waits after it
-	late       bool // syncNodeStatus was due meanwhile
+	looping    bool // the in-flight update belongs to the periodic loop, which is rescheduled afterward
+	late       bool // a periodic update became due while another update was in flight
 	rebooted   bool
-	cordoned   bool                   // as last told of
-	storage    string                 // what its volume plugins lack
-	full       bool                   // as last told of the disk
-	ready      corev1.ConditionStatus // as last written
+	cordoned   bool                   // spec.unschedulable as of the last recorded Event
+	storage    string                 // the storage error that keeps the node from being ready; "" if there is none
+	full       bool                   // the DiskPressure state as last reported
+	ready      corev1.ConditionStatus // the status of the Ready condition as last written
 	backoff    time.Duration
 
-	// What does not change while the kubelet runs. They are compared with, and copied to where they are sent.
+	// Values that are fixed while the kubelet runs. They are compared with the Node's and copied into updates.
 	info                  corev1.NodeSystemInfo
 	addresses             [2]corev1.NodeAddress
 	capacity, allocatable corev1.ResourceList
@@ -74,26 +74,26 @@ func (n *nodeStatus) init(kl *Kubelet) {
 	}
 	id := n.info.MachineID
 	n.info.SystemUUID = id[:8] + "-" + id[8:12] + "-" + id[12:16] + "-" + id[16:20] + "-" + id[20:]
-	if kl.options.Release.Minor < 33 { // removed in v1.33 (pkg/kubelet/nodestatus/setters.go)
+	if kl.options.Release.Minor < 33 { // kubeProxyVersion was removed in v1.33 (pkg/kubelet/nodestatus/setters.go)
 		n.info.KubeProxyVersion = n.info.KubeletVersion
 	}
 	n.addresses = [2]corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: kl.hostIP()},
 		{Type: corev1.NodeHostName, Address: kl.config.nodeName}}
 	n.capacity = kl.options.capacity(kl.config.maxPods)
 	n.allocatable = allocatable(n.capacity)
-	for name, quantity := range kl.options.Allocatable { // any order: fills a map
+	for name, quantity := range kl.options.Allocatable { // any order: the entries are copied into another map
 		n.allocatable[name] = quantity
 	}
 }
 
-// machineID reads /etc/machine-id (cadvisor machine/info.go). One that is missing or damaged is filled with zeros, as
-// SystemUUID needs 32 digits.
+// machineID reads /etc/machine-id (cadvisor machine/info.go). A missing or short ID is padded to the 32 characters that
+// SystemUUID needs.
 func machineID(m *hardware.Machine) string {
-	text, _ := m.Disk().ReadFile("/etc/machine-id") // none is empty
+	text, _ := m.Disk().ReadFile("/etc/machine-id") // a missing file counts as empty
 	return fmt.Sprintf("%-32.32s", strings.TrimSpace(string(text)))
 }
 
-// osImage is PRETTY_NAME of the machine's os-release (cadvisor machine/operatingsystem_unix.go).
+// osImage returns PRETTY_NAME from the machine's os-release file (cadvisor machine/operatingsystem_unix.go).
 func osImage(m *hardware.Machine) string {
 	text, err := m.Disk().ReadFile("/etc/os-release")
 	if err != nil {
@@ -110,8 +110,8 @@ func osImage(m *hardware.Machine) string {
 	return "Linux"
 }
 
-// allocatable is what pods may have: the default eviction thresholds are kept back, 100 MiB of memory and a tenth of
-// the disk (pkg/kubelet/apis/config/v1beta1/defaults_linux.go, pkg/kubelet/cm/node_container_manager_linux.go).
+// allocatable returns the capacity minus the default eviction thresholds: 100 MiB of memory and 10% of the disk
+// (pkg/kubelet/apis/config/v1beta1/defaults_linux.go, pkg/kubelet/cm/node_container_manager_linux.go).
 func allocatable(capacity corev1.ResourceList) corev1.ResourceList {
 	list := capacity.DeepCopy()
 	memory := capacity[corev1.ResourceMemory]
@@ -127,17 +127,17 @@ func allocatable(capacity corev1.ResourceList) corev1.ResourceList {
 func (n *nodeStatus) start() {
 	if n.kl.config.registerNode {
 		n.backoff = registerBackoffInit * time.Millisecond
-		n.kl.scope.After(n.backoff, "register node", n.register) // it waits before the first time as well
+		n.kl.scope.After(n.backoff, "register node", n.register) // upstream also sleeps before the first attempt
 		return
 	}
 	n.registered = true
 	n.Run()
 }
 
-// cached returns the Node as the kubelet's watch has it, nil if it has none.
+// cached returns the Node from the kubelet's watch, or nil if there is none.
 func (n *nodeStatus) cached() *corev1.Node { return n.seen }
 
-// watch has the informer tell of the Node.
+// watch registers the informer handlers that track the Node.
 func (n *nodeStatus) watch(nodes *controlplane.Informer[*corev1.Node]) {
 	nodes.Handle(controlplane.Handler[*corev1.Node]{
 		OnAdd: func(node *corev1.Node) {
@@ -153,7 +153,7 @@ func (n *nodeStatus) watch(nodes *controlplane.Informer[*corev1.Node]) {
 	})
 }
 
-// register creates the Node, or reconciles the one that is there, until it works (registerWithAPIServer).
+// register creates the Node or reconciles the existing one, retrying until it succeeds (registerWithAPIServer).
 func (n *nodeStatus) register() {
 	node := n.initialNode()
 	n.kl.client.Start(&api.Request{Verb: api.Create, Resource: api.Nodes, Name: node.Name, Object: node},
@@ -172,11 +172,12 @@ func (n *nodeStatus) register() {
 		})
 }
 
-// noCSINode is what holds a new node up: its CSINode can be made only once the Node is there.
+// noCSINode is the message that briefly keeps a new node NotReady: its CSINode can be created only after the Node
+// exists.
 const noCSINode = "CSINode is not yet initialized"
 
-// withoutCSINode: it is tried again with a back-off of its own, which took 0.26 s (truth/kubelet 07).
-// chosen: the spread.
+// waitForCSINode keeps the node NotReady until the CSINode is created. Upstream retries that with its own backoff,
+// which took 0.26s (truth/kubelet 07); the spread around that value is an estimate.
 func (n *nodeStatus) withoutCSINode() {
 	n.storage = noCSINode
 	takes := n.random.Between(100*time.Millisecond, 300*time.Millisecond)
@@ -189,7 +190,7 @@ func (n *nodeStatus) registerLater(err error) {
 	n.kl.scope.After(n.backoff, "register node", n.register)
 }
 
-// reconcileExisting updates labels and capacity of a Node of that name (tryRegisterWithAPIServer).
+// reconcileExisting updates the labels of an existing Node with the same name (tryRegisterWithAPIServer).
 func (n *nodeStatus) reconcileExisting() {
 	n.kl.client.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName},
 		func(answer *api.Response, err error) {
@@ -224,14 +225,15 @@ func (n *nodeStatus) reconcileExisting() {
 		})
 }
 
-// registeredNow goes on with the status: at once for what is known, and again when the runtime has been asked.
+// onRegistered posts the status immediately after registration, and again as soon as the node becomes ready.
 func (n *nodeStatus) registeredNow() {
 	n.registered = true
 	n.Run()
 	n.fast()
 }
 
-// fast posts the status as soon as the node is ready, instead of 10 s later (fastStatusUpdateOnce).
+// fastStatusUpdate posts the status as soon as the node is ready, instead of up to 10 seconds later
+// (fastStatusUpdateOnce).
 func (n *nodeStatus) fast() {
 	if n.ready == corev1.ConditionTrue || n.kl.kernel.Now().Sub(n.kl.loop) > nodeReadyGracePeriod {
 		return
@@ -245,7 +247,7 @@ func (n *nodeStatus) fast() {
 	n.kl.scope.After(fastStatusPoll, "fast node status", n.fast)
 }
 
-// Run is syncNodeStatus, 10 s after it was done last.
+// Run performs the periodic status update (syncNodeStatus). It runs 10 seconds after the previous one finished.
 func (n *nodeStatus) Run() {
 	if n.posting {
 		n.late = true
@@ -255,7 +257,7 @@ func (n *nodeStatus) Run() {
 	n.update()
 }
 
-// done ends an update.
+// finishUpdate completes a status update and schedules the next periodic one.
 func (n *nodeStatus) done() {
 	n.posting = false
 	if n.looping {
@@ -269,7 +271,7 @@ func (n *nodeStatus) done() {
 	}
 }
 
-// update brings the Node's status up to date. A runtime that hangs holds it up (nodestatus.VersionInfo).
+// update brings the Node's status up to date. A hanging runtime blocks it (nodestatus.VersionInfo).
 func (n *nodeStatus) update() {
 	n.posting = true
 	if up, _ := n.kl.runtime.Up(); up {
@@ -291,7 +293,7 @@ func (n *nodeStatus) tellRuntimeVersion(version string) {
 	}
 }
 
-// try compares with the cached Node first; later tries read the API.
+// firstAttempt tries the update against the cached Node. Later attempts read the Node from the API server.
 func (n *nodeStatus) try() {
 	if node := n.cached(); node != nil {
 		n.tryUpdate(node, 0)
@@ -348,7 +350,7 @@ func (n *nodeStatus) tryUpdate(current *corev1.Node, try int) {
 	})
 }
 
-// write is a status that was to be written over a Node as it was known.
+// statusWrite is an attempted status update, with the version of the Node that it was computed from.
 type write struct {
 	over    *corev1.Node
 	status  *corev1.NodeStatus
@@ -356,8 +358,8 @@ type write struct {
 	changed bool
 }
 
-// written goes on after a write. The real one is a patch of what differs from the Node as the kubelet knew it: where
-// somebody else has written since, that is read, and the same difference written over it.
+// onWriteResponse handles the response to a status write. The real kubelet sends a patch, so a conflict is handled by
+// reading the Node again and applying the same difference to it.
 func (n *nodeStatus) written(w *write, answer *api.Response, err error) {
 	switch {
 	case err == nil:
@@ -379,8 +381,8 @@ func (n *nodeStatus) written(w *write, answer *api.Response, err error) {
 	}
 }
 
-// patched is what becomes of a status when the difference between two others is applied to it: a condition that the
-// kubelet found as it was only gets another heartbeat, whatever others have made of it.
+// applyStatusPatch applies the difference between was and want to now. A condition that the kubelet did not change only
+// gets a new heartbeat time, and keeps any changes made by other writers.
 func patched(now, was, want *corev1.NodeStatus) *corev1.NodeStatus {
 	status := new(corev1.NodeStatus)
 	*status = *want
@@ -404,7 +406,7 @@ func (n *nodeStatus) posted(node *corev1.Node, changed bool) {
 	n.lastReport = n.kl.kernel.Now()
 	n.delay = 0
 	if changed || first {
-		// -50 % to +50 % of the report frequency (calculateDelay, pkg/kubelet/kubelet.go).
+		// Jitter of -50% to +50% of the report frequency (calculateDelay, pkg/kubelet/kubelet.go).
 		n.delay = n.random.Between(-n.kl.config.statusReport/2, n.kl.config.statusReport/2)
 	}
 	ready := conditionOf(node, corev1.NodeReady)
@@ -416,7 +418,7 @@ func (n *nodeStatus) posted(node *corev1.Node, changed bool) {
 	n.done()
 }
 
-// initialNode is what the kubelet registers (initialNode).
+// initialNode returns the Node object that the kubelet registers, like the upstream function of the same name.
 func (n *nodeStatus) initialNode() *corev1.Node {
 	name := n.kl.config.nodeName
 	labels := map[string]string{
@@ -426,20 +428,20 @@ func (n *nodeStatus) initialNode() *corev1.Node {
 	if zone := n.kl.machine.Zone; zone != "" {
 		labels[corev1.LabelTopologyZone] = zone
 	}
-	for key, value := range n.kl.config.labels { // any order: fills a map
+	for key, value := range n.kl.config.labels { // any order: the entries are copied into another map
 		labels[key] = value
 	}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels,
 		Annotations: map[string]string{"volumes.kubernetes.io/controller-managed-attach-detach": "true",
-			// It is the TTL controller that adds this, and raises it in clusters of more than 100 nodes (pkg/controller/ttl);
-			// nothing here goes by it.
+			// In a real cluster, the TTL controller adds this annotation and raises it above 100 nodes (pkg/controller/ttl).
+			// Nothing in ksim reads it.
 			corev1.ObjectTTLAnnotationKey: "0"}},
-		// The range is the machine's own; where controllers hand out ranges, it is they who write it down.
+		// Here the pod CIDR comes from the machine. In a real cluster that allocates node CIDRs, a controller writes it.
 		Spec: corev1.NodeSpec{PodCIDR: n.kl.runtime.PodCIDR(), Taints: append([]corev1.Taint(nil), n.kl.config.taints...)}}
 	if n.kl.options.Release.Minor >= 16 {
 		node.Spec.PodCIDRs = []string{node.Spec.PodCIDR}
 	}
-	// The first status is made before the kubelet has made its CSINode.
+	// The first status is computed before the kubelet has created its CSINode.
 	status, _ := n.compute(node, noCSINode)
 	node.Status = *status
 	return node

@@ -14,13 +14,13 @@ import (
 	"ksim/sim/api"
 )
 
-// line is one expected line of a pod's life: a window of time and what the object says then.
+// expectedState is one expected entry in a pod's history: a time window in seconds and the pod's description.
 type line struct {
 	from, to float64
 	text     string
 }
 
-// requireLife compares a pod's life with what was recorded.
+// requireHistory compares a pod's history with the states recorded from a real kubelet.
 func (b *bench) requireLife(name string, since sim.Time, want ...line) {
 	b.t.Helper()
 	got := b.life(name, since)
@@ -43,7 +43,7 @@ const (
 	unready  = "Running PodReadyToStartContainers Initialized PodScheduled "
 )
 
-// Recorded in truth/kubelet 01: bind to Ready takes 0.45 s with the image there, 1.8 s with a pull of 1 s.
+// Recorded in truth/kubelet 01: from binding to Ready takes 0.45s if the image is present, and 1.8s with a 1s pull.
 func TestPodIsReadyHalfASecondAfterItWasBound(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -79,8 +79,8 @@ func TestInitContainersRunInOrderBeforeTheOthers(t *testing.T) {
 			"Running " + ready + "Initialized Ready ContainersReady PodScheduled i#0:exited-0-Completed c#0:running"})
 }
 
-// Recorded in truth/kubelet 01: SIGTERM at once, the end posted when it is there, the object gone within a second of
-// it.
+// Recorded in truth/kubelet 01: SIGTERM is sent immediately, the exit is posted when it happens, and the object is
+// deleted within a second after that.
 func TestDeletedPodGoesWithinASecondOfItsLastContainer(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -111,7 +111,7 @@ func TestDeletedPodGoesWithinASecondOfItsLastContainer(t *testing.T) {
 	assert.Empty(t, slices.Collect(b.runtime.Containers()), "what is deleted is removed from the machine")
 }
 
-// Recorded in truth/kubelet 12b: a hook uses up a part of the grace period.
+// Recorded in truth/kubelet 12b: a preStop hook uses up part of the grace period.
 func TestPreStopHookRunsInsideTheGracePeriod(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -130,7 +130,7 @@ func TestPreStopHookRunsInsideTheGracePeriod(t *testing.T) {
 	assert.Regexp(t, `^10\.0\d Failed`, c[1])
 }
 
-// Recorded in truth/kubelet 01b: gaps of 10 s times 1 to 1.04.
+// Recorded in truth/kubelet 01b: renewals are 10s apart, plus up to 4% jitter.
 func TestLeaseIsRenewedEveryTenSecondsAndALittle(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(30 * time.Minute)
@@ -146,7 +146,7 @@ func TestLeaseIsRenewedEveryTenSecondsAndALittle(t *testing.T) {
 	assert.InDelta(t, 10.2, sum/float64(len(times)-1), 0.03)
 }
 
-// Recorded in truth/kubelet 01b: a status without change is posted every 305 to 306 s.
+// Recorded in truth/kubelet 01b: an unchanged status is posted every 305 to 306 seconds.
 func TestUnchangedStatusIsPostedEveryFiveMinutes(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(time.Minute)
@@ -159,7 +159,7 @@ func TestUnchangedStatusIsPostedEveryFiveMinutes(t *testing.T) {
 		}
 	}
 	require.Greater(t, len(posts), 5)
-	for i, at := range posts[3:] { // the one after a change comes up to half that earlier or later
+	for i, at := range posts[3:] { // skip the first posts: the one after a change is jittered by up to 50%
 		gap := at - posts[i+2]
 		assert.GreaterOrEqual(t, gap, 300.0)
 		assert.LessOrEqual(t, gap, 311.0)

@@ -15,14 +15,16 @@ import (
 	"ksim/sim/internal/samples"
 )
 
-// refuse ends the API server for d, as the recordings' proxy did: connections are reset, dials refused.
+// stopAPIServerFor stops the API server for d. As with the proxy used for the recordings, connections are reset and new
+// ones refused.
 func (b *bench) refuse(d time.Duration) {
 	b.server.process.Exit(137, "fault")
 	b.run(d)
 	b.startServer()
 }
 
-// nodeUnknown does what the node lifecycle controller does to a silent node.
+// markNodeUnknown does what the node lifecycle controller does to an unresponsive node: it marks the Node Unknown and
+// its pods not ready.
 func (b *bench) nodeUnknown() {
 	node := b.node().DeepCopy()
 	for i := range node.Status.Conditions {
@@ -30,7 +32,7 @@ func (b *bench) nodeUnknown() {
 		node.Status.Conditions[i].Reason = "NodeStatusUnknown"
 	}
 	b.server.put(node, nil)
-	for _, obj := range b.server.of(api.Pods) { // any order: each on its own
+	for _, obj := range b.server.of(api.Pods) { // any order: each pod is updated independently
 		pod := obj.(*corev1.Pod).DeepCopy()
 		for i := range pod.Status.Conditions {
 			if pod.Status.Conditions[i].Type == corev1.PodReady {
@@ -41,7 +43,7 @@ func (b *bench) nodeUnknown() {
 	}
 }
 
-// readyAgain returns how long after t the Node, and the pod a, are Ready.
+// secondsUntilReady returns how many seconds after t the Node and pod "a" became Ready.
 func (b *bench) readyAgain(t sim.Time) (node, pod float64) {
 	for _, w := range b.server.writes {
 		if w.at < t || w.request == nil {
@@ -69,7 +71,7 @@ func startOutage(t *testing.T, seed uint64) *bench {
 	return b
 }
 
-// Recorded in truth/kubelet 03a: the lease comes back within 7 s, nothing else is posted.
+// Recorded in truth/kubelet 03a: the Lease is renewed within 7s of the outage's end, and nothing else is posted.
 func TestThirtySecondsOfRefusalCostNoMoreThanALease(t *testing.T) {
 	for seed := range uint64(8) {
 		b := startOutage(t, seed)
@@ -83,8 +85,9 @@ func TestThirtySecondsOfRefusalCostNoMoreThanALease(t *testing.T) {
 	}
 }
 
-// Recorded in truth/kubelet 03b and 03d: lease 0.1-7.0 s, Ready=True 10-49 s after the return, at a tick after the
-// Unknown was seen; a container that crashed meanwhile was restarted.
+// Recorded in truth/kubelet 03b and 03d: after the API server returns, the Lease is renewed in 0.1 to 7.0s. Ready=True
+// follows in 10 to 49s, at the first tick after the kubelet sees Unknown. A container that crashed during the outage
+// has been restarted.
 func TestReadyComesWhenTheUnknownWasSeen(t *testing.T) {
 	for seed := range uint64(12) {
 		b := startOutage(t, seed)
@@ -107,7 +110,7 @@ func TestReadyComesWhenTheUnknownWasSeen(t *testing.T) {
 	}
 }
 
-// Recorded in truth/kubelet 03d, after 100 s of refusal, from the return on.
+// Recovery times in seconds after a 100s API server outage, recorded in truth/kubelet 03d.
 var (
 	recordedLease = samples.Sample{0.91, 2.2, 1.54, 5.17, 6.41, 0.42, 6.71, 3.35}
 	recordedReady = samples.Sample{31.18, 31.79, 49.44, 41.15, 24.79, 35.98, 11.48, 14.72}
@@ -132,8 +135,8 @@ func TestRecoveryFromAnOutageIsSpreadAsRecorded(t *testing.T) {
 	assert.Greater(t, samples.Same(ready, recordedReady), 0.05, "median %.1f", ready.Quantile(0.5))
 }
 
-// Recorded in truth/kubelet 03b and 03d (n5): a status that is due anyway is a patch of what the kubelet knows to have
-// changed. It does not make a Node Ready whose Unknown the kubelet has not seen.
+// Recorded in truth/kubelet 03b and 03d (n5): a periodic status report patches only what the kubelet knows to have
+// changed, so it does not mark the Node Ready before the kubelet has seen Unknown.
 func TestDueStatusDoesNotMakeTheNodeReady(t *testing.T) {
 	for seed := range uint64(8) {
 		b := startOutage(t, seed)
@@ -149,7 +152,7 @@ func TestDueStatusDoesNotMakeTheNodeReady(t *testing.T) {
 	}
 }
 
-// Recorded in truth/kubelet 04a: what a cut held flows on healing.
+// Recorded in truth/kubelet 04a: packets held up by a network partition are delivered when it heals.
 func TestCutOfThirtySecondsHealsAtOnce(t *testing.T) {
 	b := startOutage(t, 3)
 	b.dc.Isolate(b.machine)
@@ -160,8 +163,8 @@ func TestCutOfThirtySecondsHealsAtOnce(t *testing.T) {
 	assert.LessOrEqual(t, b.leases(healed)[0], 1.1)
 }
 
-// Recorded in truth/kubelet 09: the container of a pod deleted by force lives until the pod watch is back, then it
-// gets 2 s; a graceful deletion learnt late gets its full grace.
+// Recorded in truth/kubelet 09: a force-deleted pod's container runs until the pod watch recovers, and then gets 2s to
+// exit. A graceful deletion that is seen late still gets its full grace period.
 func TestDeletionsLearntLate(t *testing.T) {
 	b := startOutage(t, 1)
 	b.put(testPod("forced", "", "stops=never"))
@@ -196,8 +199,8 @@ func TestDeletionsLearntLate(t *testing.T) {
 	assert.Nil(t, b.pod("graceful"))
 }
 
-// Recorded in truth/kubelet 07: the Node does not come back before the kubelet is restarted; then at once, its lease
-// one round later.
+// Recorded in truth/kubelet 07: a deleted Node is recreated only when the kubelet restarts. Its Lease follows one
+// renewal interval later.
 func TestDeletedNodeComesBackOnlyWithANewKubelet(t *testing.T) {
 	b := startOutage(t, 1)
 	b.server.gone(b.node(), &api.Request{})

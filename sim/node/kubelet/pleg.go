@@ -13,16 +13,16 @@ import (
 )
 
 // Models the kubelet's generic PLEG and housekeeping (pkg/kubelet/pleg/generic.go, kubelet_pods.go HandlePodCleanups,
-// v1.36): once a second all containers are listed, and what has changed is an event for the pod's worker. The polls
-// are computed: a change has the poll scheduled that finds it. Leaves out: evented PLEG.
+// v1.36): containers are relisted once per second, and each change becomes an event for the pod's worker. Only the
+// relists that would find a change are scheduled. Leaves out: evented PLEG.
 
-// relists is PLEG's view of the pods that have changed since its last poll.
+// relistQueue holds the pods that have changed since PLEG's last relist.
 type relists struct {
 	pending []types.UID
 	timer   sim.Timer
 }
 
-// runtimeChanged is told by the runtime that a container or sandbox of a pod started or ended.
+// runtimeChanged is called by the runtime when one of a pod's containers or sandboxes starts or exits.
 func (kl *Kubelet) runtimeChanged(uid types.UID) {
 	w := kl.workers.get(uid)
 	if w != nil {
@@ -43,7 +43,7 @@ func (kl *Kubelet) runtimeChanged(uid types.UID) {
 	}
 }
 
-// relist is the poll that finds the changes.
+// relist is PLEG's periodic poll, which processes the pending changes.
 func (kl *Kubelet) relist() {
 	r := &kl.relists
 	if up, _ := kl.runtime.Up(); !up {
@@ -62,11 +62,11 @@ func (kl *Kubelet) relist() {
 	}
 }
 
-// relistPod looks at one pod at once, which a sync that did something asks for (RequestPodRelist).
+// relistPod relists one pod immediately, as requested by a sync that changed something (RequestPodRelist).
 func (kl *Kubelet) relistPod(w *podWorker) {
 	w.fresh = true
 	kl.lookedAt(w)
-	r := &kl.relists // the next poll would find nothing
+	r := &kl.relists // remove the pod from the queue, because the next relist would find nothing new
 	if i := slices.Index(r.pending, w.uid); i >= 0 && r.timer.Pending() {
 		r.pending = slices.Delete(r.pending, i, i+1)
 		if len(r.pending) == 0 {
@@ -90,7 +90,8 @@ func (kl *Kubelet) lookedAt(w *podWorker) {
 	}
 	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.known.mirrorOf(pod)})
 	if events > 1 {
-		// Each event is a sync of its own: the second finds the worker busy, and waits for the poll after the first.
+		// Each PLEG event triggers its own sync. The second one finds the worker busy, and waits for the relist after the
+		// first.
 		kl.scope.After(time.Millisecond, "PLEG", func() {
 			if current := kl.known.get(w.uid); current != nil && kl.workers.get(w.uid) == w && !w.terminating {
 				kl.workers.update(updateOptions{kind: syncSync, pod: current, mirror: kl.known.mirrorOf(current)})
@@ -99,7 +100,7 @@ func (kl *Kubelet) lookedAt(w *podWorker) {
 	}
 }
 
-// lastExit is the trace event of the newest container of a pod that has ended, 0 when it runs.
+// lastExit returns the exit event of a pod's newest container, or 0 if that container has not exited.
 func (kl *Kubelet) lastExit(uid types.UID) sim.EventID {
 	status, err := kl.runtime.Status(uid)
 	if err != nil || len(status.Containers) == 0 || status.Containers[0].State != containerd.Exited {
@@ -108,7 +109,7 @@ func (kl *Kubelet) lastExit(uid types.UID) sim.EventID {
 	return status.Containers[0].Exit
 }
 
-// newerStatus waits until PLEG has looked at the pod since the worker's last sync, and returns what it saw
+// newerStatus waits until PLEG has relisted the pod since the worker's last sync, and returns the pod's runtime status
 // (podCache.GetNewerThan).
 func (kl *Kubelet) newerStatus(p *sim.Proc, w *podWorker) (containerd.PodStatus, error) {
 	for !p.Canceled() {
@@ -125,7 +126,7 @@ func (kl *Kubelet) newerStatus(p *sim.Proc, w *podWorker) (containerd.PodStatus,
 	return containerd.PodStatus{}, sim.ErrCanceled
 }
 
-// housekeepingSoon has the next round of housekeeping do its work: there is something to clean up.
+// scheduleHousekeeping schedules the next housekeeping tick, because there is something to clean up.
 func (kl *Kubelet) housekeepingSoon() {
 	if kl.clean.Pending() || !kl.running {
 		return
@@ -134,10 +135,10 @@ func (kl *Kubelet) housekeepingSoon() {
 	kl.clean = kl.scope.At(due, "housekeeping", kl.housekeeping)
 }
 
-// housekeeping removes what nobody wants any more: workers, statuses, mirror pods, containers (HandlePodCleanups).
+// housekeeping cleans up orphaned workers, statuses, mirror pods and containers (HandlePodCleanups).
 func (kl *Kubelet) housekeeping() {
 	if !kl.sourcesReady() {
-		return // whoever makes them ready asks again
+		return // housekeeping is scheduled again when a source becomes ready
 	}
 	again := false
 	for _, w := range append([]*podWorker(nil), kl.workers.order...) {
@@ -165,7 +166,8 @@ func (kl *Kubelet) housekeeping() {
 	}
 }
 
-// retire forgets a worker that has finished; one of an orphan that has not is told to end (removeTerminatedWorker).
+// removeTerminatedWorker removes a finished worker and reports whether it did. An orphaned pod's worker that is still
+// running is told to terminate, as in the upstream function of the same name.
 func (kl *Kubelet) retire(w *podWorker, orphan bool) bool {
 	if w.finished {
 		kl.workers.forget(w)
@@ -192,8 +194,8 @@ func (kl *Kubelet) retire(w *podWorker, orphan bool) bool {
 	return false
 }
 
-// killOrphans ends containers of pods that no worker knows, with a grace period of a second. A pod that ran and was
-// refused by a kubelet that restarted is one of these, but not in v1.22 to v1.26: there its containers run on.
+// killOrphans kills the containers of pods that have no worker, with a one-second grace period. That includes running
+// pods that a restarted kubelet has rejected, except in v1.22 to v1.26, where their containers keep running.
 func (kl *Kubelet) killOrphans() {
 	minor := kl.options.Release.Minor
 	sparesRefused := 22 <= minor && minor <= 26
@@ -230,7 +232,7 @@ func runsAnything(pod *containerd.PodStatus) bool {
 	return false
 }
 
-// deleteOrphanedMirrors deletes mirror pods whose static pod is gone.
+// deleteOrphanedMirrors deletes the mirror pods whose static pod no longer exists.
 func (kl *Kubelet) deleteOrphanedMirrors() {
 	for _, mirror := range kl.known.orphanedMirrors() {
 		if kl.nameIsTerminating(fullName(mirror.Namespace, mirror.Name)) {

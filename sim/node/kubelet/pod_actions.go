@@ -10,32 +10,32 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models kuberuntime's computePodActions and computeInitContainerActions (pkg/kubelet/kuberuntime/{kuberuntime_manager,
-// kuberuntime_container}.go, v1.36): what has to be done to a pod's sandbox and containers. Leaves out:
-// resize, restarts of all containers by the rule of one.
+// Models kuberuntime's computePodActions and computeInitContainerActions
+// (pkg/kubelet/kuberuntime/{kuberuntime_manager,kuberuntime_container}.go, v1.36): deciding which of a pod's sandboxes
+// and containers to start or kill. Leaves out: in-place resize, and restart rules that restart all containers.
 
-// podActions is what a sync has to do.
+// podActions lists the changes that a pod sync must make.
 type podActions struct {
-	killPod bool // the sandbox and all that runs in it
-	create  bool // a new sandbox
-	changed bool // there was a sandbox before
+	killPod bool // stop the sandbox and all containers in it
+	create  bool // create a new sandbox
+	changed bool // the new sandbox replaces an earlier one
 	attempt int
 	init    []*corev1.Container // init containers and sidecars to start, in order
 	debug   []*corev1.Container // ephemeral containers to start
 	start   []*corev1.Container // containers to start, in order
 	kill    []containerKill
-	exited  map[string]*containerd.Container // the newest dead run of each, before anything was killed
+	exited  map[string]*containerd.Container // the newest exited run of each container, before anything was killed
 }
 
-// containerKill is a running container that must end, and why.
+// containerKill describes a running container that must be killed, and why.
 type containerKill struct {
 	container *containerd.Container
 	spec      *corev1.Container
 	message   string
-	grace     *int64 // of the probe that failed
+	grace     *int64 // the grace period of the failed probe; nil if it has none
 }
 
-// latest returns the newest run of a container, nil if there was none.
+// latestRun returns the newest run of the named container, or nil if it has never run.
 func latest(status *containerd.PodStatus, name string) *containerd.Container {
 	for _, c := range status.Containers {
 		if c.Name == name {
@@ -45,13 +45,13 @@ func latest(status *containerd.PodStatus, name string) *containerd.Container {
 	return nil
 }
 
-// isSidecar reports whether an init container is one that runs beside the others (IsRestartableInitContainer).
+// isSidecar reports whether an init container keeps running alongside the main containers (IsRestartableInitContainer).
 func isSidecar(c *corev1.Container) bool {
 	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
-// restarts reports whether a container that ended with a status runs again: by its own rules, its own policy, the
-// pod's (podutil.ContainerShouldRestart).
+// restartsAfterExit reports whether a container restarts after exiting with the given code. It checks the container's
+// restart rules, then its restart policy, then the pod's (podutil.ContainerShouldRestart).
 func restarts(pod *corev1.Pod, spec *corev1.Container, status int) bool {
 	policy := pod.Spec.RestartPolicy
 	if spec.RestartPolicy != nil {
@@ -63,7 +63,8 @@ func restarts(pod *corev1.Pod, spec *corev1.Container, status int) bool {
 	return policy != corev1.RestartPolicyNever && (policy != corev1.RestartPolicyOnFailure || status != 0)
 }
 
-// ruledToRestart looks for the first rule that fits (FindMatchingContainerRestartRule).
+// matchesRestartRule reports whether the first restart rule that matches the exit code asks for a restart
+// (FindMatchingContainerRestartRule).
 func ruledToRestart(spec *corev1.Container, status int32) bool {
 	for i := range spec.RestartPolicyRules {
 		rule := &spec.RestartPolicyRules[i]
@@ -78,7 +79,7 @@ func ruledToRestart(spec *corev1.Container, status int32) bool {
 	return false
 }
 
-// restartsWhenKilled reports whether a container that its probe has condemned runs again.
+// restartsWhenKilled reports whether a container restarts after it is killed for failing a probe.
 func restartsWhenKilled(pod *corev1.Pod, spec *corev1.Container) bool {
 	if spec.RestartPolicy != nil {
 		return *spec.RestartPolicy != corev1.ContainerRestartPolicyNever
@@ -86,7 +87,7 @@ func restartsWhenKilled(pod *corev1.Pod, spec *corev1.Container) bool {
 	return pod.Spec.RestartPolicy != corev1.RestartPolicyNever
 }
 
-// restartable reports whether any container of a pod may ever run again.
+// canRestartContainers reports whether any of a pod's containers can ever be restarted.
 func restartable(pod *corev1.Pod) bool {
 	if pod.Spec.RestartPolicy != corev1.RestartPolicyNever {
 		return true
@@ -99,7 +100,7 @@ func restartable(pod *corev1.Pod) bool {
 	return false
 }
 
-// shouldRestart reports whether a container that is not running should (ShouldContainerBeRestarted).
+// shouldRestart reports whether a container that is not running should be started (ShouldContainerBeRestarted).
 func shouldRestart(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) bool {
 	switch {
 	case pod.DeletionTimestamp != nil:
@@ -110,13 +111,13 @@ func shouldRestart(pod *corev1.Pod, spec *corev1.Container, c *containerd.Contai
 	return c.State != containerd.Running && restarts(pod, spec, c.ExitCode)
 }
 
-// containerHash changes when a running container must be replaced (pkg/kubelet/container/helpers.go HashContainer:
-// name and image).
+// containerHash returns a value that changes whenever a running container must be replaced. It covers the name and
+// image (pkg/kubelet/container/helpers.go HashContainer).
 func (kl *Kubelet) containerHash(c *corev1.Container) string {
 	return c.Name + "\x00" + c.Image
 }
 
-// sameHash reports whether a run has the hash of a container.
+// sameHash reports whether a run's hash matches the container's current spec.
 func sameHash(run *containerd.Container, c *corev1.Container) bool {
 	return len(run.Hash) == len(c.Name)+1+len(c.Image) && strings.HasPrefix(run.Hash, c.Name) &&
 		run.Hash[len(c.Name)] == 0 && strings.HasSuffix(run.Hash, c.Image)
@@ -168,7 +169,8 @@ func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus)
 	return a
 }
 
-// actionsForNewSandbox decides what begins in a new sandbox: nothing when all has run and nothing should again.
+// actionsForNewSandbox decides which containers to start in a new sandbox. No sandbox is created if all containers have
+// finished and none should restart.
 func (kl *Kubelet) actionsForNewSandbox(pod *corev1.Pod, status *containerd.PodStatus, a *podActions) {
 	if !restartable(pod) && a.attempt != 0 && len(status.Containers) != 0 {
 		a.create = false
@@ -191,7 +193,7 @@ func (kl *Kubelet) actionsForNewSandbox(pod *corev1.Pod, status *containerd.PodS
 	}
 }
 
-// runsOnce reports whether a container that has succeeded is done, whatever happens to its sandbox.
+// staysCompleted reports whether a container that has succeeded stays finished even if its sandbox is recreated.
 func runsOnce(pod *corev1.Pod, spec *corev1.Container) bool {
 	if spec.RestartPolicy != nil {
 		return *spec.RestartPolicy == corev1.ContainerRestartPolicyOnFailure
@@ -199,15 +201,15 @@ func runsOnce(pod *corev1.Pod, spec *corev1.Container) bool {
 	return pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
 }
 
-// initActions deals with init containers; true when the containers may run. It looks from the last to the first, for
-// what ended long ago may have been removed; runs in an earlier sandbox do not count.
+// initActions computes the actions for init containers, and reports whether the main containers may start. It scans
+// from last to first, because early runs may have been garbage collected. Runs in an earlier sandbox are ignored.
 func (kl *Kubelet) initActions(pod *corev1.Pod, status *containerd.PodStatus, a *podActions) bool {
 	specs := pod.Spec.InitContainers
 	if len(specs) == 0 {
 		return true
 	}
 	initialized := anyActive(pod, status)
-	later := initialized // one that comes after has begun
+	later := initialized // whether a later container has already started
 	for i := len(specs) - 1; i >= 0; i-- {
 		spec := &specs[i]
 		c := latest(status, spec.Name)
@@ -239,7 +241,7 @@ func (kl *Kubelet) initActions(pod *corev1.Pod, status *containerd.PodStatus, a 
 	return initialized
 }
 
-// anyActive reports whether one of the pod's containers was created or runs: then it was initialized.
+// anyActive reports whether any main container is created or running, which implies that the pod was initialized.
 func anyActive(pod *corev1.Pod, status *containerd.PodStatus) bool {
 	for i := range pod.Spec.Containers {
 		if c := latest(status, pod.Spec.Containers[i].Name); c != nil && c.State != containerd.Exited {
@@ -249,8 +251,8 @@ func anyActive(pod *corev1.Pod, status *containerd.PodStatus) bool {
 	return false
 }
 
-// initAction decides about the last run of one init container. ready: what comes after it may begin. failed: it has
-// failed for good.
+// initAction computes the action for the latest run of one init container. ready means that the next container may
+// start, and failed means that this one has failed permanently.
 func (kl *Kubelet) initAction(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container,
 	a *podActions) (ready, failed bool) {
 	sidecar := isSidecar(spec)
@@ -275,7 +277,7 @@ func (kl *Kubelet) initAction(pod *corev1.Pod, spec *corev1.Container, c *contai
 	return ready, false
 }
 
-// reasonToKill returns why a running container must end, if it must.
+// reasonToKill reports whether a running container must be killed, and why.
 func (kl *Kubelet) reasonToKill(spec *corev1.Container, c *containerd.Container) (kill containerKill, must bool) {
 	kill = containerKill{container: c, spec: spec}
 	switch {

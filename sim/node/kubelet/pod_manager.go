@@ -13,8 +13,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the kubelet's pod manager and the merge of its sources (pkg/kubelet/pod/pod_manager.go, config/config.go,
-// v1.36): the pods that should be here, and which mirror pod belongs to which static pod.
+// Models the kubelet's pod manager and the merging of pod sources (pkg/kubelet/pod/pod_manager.go, config/config.go,
+// v1.36): the pods that should run on the node, and the mapping between static pods and mirror pods.
 
 const (
 	configSourceAnnotation = "kubernetes.io/config.source" // pkg/kubelet/types/pod_update.go
@@ -24,16 +24,16 @@ const (
 	fileSourceName         = "file"
 )
 
-// podManager holds the pods of all sources.
+// podManager holds the desired pods from all sources.
 type podManager struct {
 	byUID   map[types.UID]*knownPod
-	order   []*knownPod            // in order of arrival
-	mirrors map[string]*corev1.Pod // by full name
+	order   []*knownPod            // the pods in order of arrival
+	mirrors map[string]*corev1.Pod // mirror pods by full name
 	statics map[string]*corev1.Pod // static pods by full name
 }
 
-// knownPod is a pod that should be here, as its source has it now; who keeps it sees it change.
-type knownPod struct{ pod *corev1.Pod } // nil: no source has it any more
+// knownPod holds the latest version of a desired pod. It is updated in place, so holders of the pointer see changes.
+type knownPod struct{ pod *corev1.Pod } // pod is nil once its source has removed it
 
 func (m *podManager) init() {
 	m.byUID, m.mirrors = map[types.UID]*knownPod{}, map[string]*corev1.Pod{}
@@ -85,7 +85,7 @@ func (m *podManager) get(uid types.UID) *corev1.Pod {
 	return nil
 }
 
-// mirrorOf returns the mirror pod of a static pod, nil if there is none.
+// mirrorOf returns the mirror pod of a static pod, or nil if there is none.
 func (m *podManager) mirrorOf(pod *corev1.Pod) *corev1.Pod {
 	if !isStatic(pod) {
 		return nil
@@ -102,10 +102,10 @@ func (m *podManager) all() []*corev1.Pod {
 	return list
 }
 
-// orphanedMirrors returns mirror pods without a static pod, sorted by name.
+// orphanedMirrors returns the mirror pods that have no static pod, sorted by name.
 func (m *podManager) orphanedMirrors() []*corev1.Pod {
 	var names []string
-	for name := range m.mirrors { // any order: sorted below
+	for name := range m.mirrors { // any order: the names are sorted below
 		if m.statics[name] == nil {
 			names = append(names, name)
 		}
@@ -118,17 +118,17 @@ func (m *podManager) orphanedMirrors() []*corev1.Pod {
 	return list
 }
 
-// podAdded handles a pod that the API source has not shown before (HandlePodAdditions).
+// podAdded handles a new pod from the API server (HandlePodAdditions).
 func (kl *Kubelet) podAdded(pod *corev1.Pod) {
 	if isMirror(pod) {
 		kl.mirrorChanged(pod, false)
-		kl.status.observed(pod) // what was posted to its predecessor went with that
+		kl.status.observed(pod) // the status that was posted to the previous mirror pod was deleted with it
 		return
 	}
 	kl.addPod(pod)
 }
 
-// addPod takes a pod of any source in: admission, then a worker.
+// addPod runs admission for a pod from any source, and dispatches it to a worker if it is admitted.
 func (kl *Kubelet) addPod(pod *corev1.Pod) {
 	kl.known.set(pod)
 	w := kl.workers.get(pod.UID)
@@ -145,7 +145,8 @@ func (kl *Kubelet) addPod(pod *corev1.Pod) {
 	kl.admitted(pod)
 }
 
-// admitted gives a pod to its worker. Up to v1.24 its probes begin now, so that even the first status knows of them.
+// dispatchAdmitted hands an admitted pod to its worker. Up to v1.24, its probes are added at this point, so they affect
+// even the first status.
 func (kl *Kubelet) admitted(pod *corev1.Pod) {
 	kl.workers.update(updateOptions{kind: syncCreate, pod: pod, mirror: kl.known.mirrorOf(pod)})
 	if w := kl.workers.get(pod.UID); w != nil && !w.terminating && kl.options.Release.ProbesBeginWithPod {
@@ -153,7 +154,7 @@ func (kl *Kubelet) admitted(pod *corev1.Pod) {
 	}
 }
 
-// podUpdated handles a new state of a pod of the API: what the kubelet must act on, or only a status
+// podUpdated handles a pod update from the API server. A change that affects only the status does not trigger a sync
 // (checkAndUpdatePod).
 func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 	if old.UID != pod.UID {
@@ -180,7 +181,8 @@ func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 	kl.status.observed(pod)
 }
 
-// podsDifferSemantically ignores the status (pkg/kubelet/config/config.go).
+// podsDifferSemantically reports whether two versions of a pod differ in anything other than their status
+// (pkg/kubelet/config/config.go).
 func podsDifferSemantically(a, b *corev1.Pod) bool {
 	if a.DeletionTimestamp.Equal(b.DeletionTimestamp) && ptr.Equal(a.DeletionGracePeriodSeconds,
 		b.DeletionGracePeriodSeconds) &&
@@ -190,7 +192,7 @@ func podsDifferSemantically(a, b *corev1.Pod) bool {
 	return true
 }
 
-// podRemoved handles a pod that is gone from the API: its containers are killed (HandlePodRemoves).
+// podRemoved handles a pod that was deleted from the API server by killing its containers (HandlePodRemoves).
 func (kl *Kubelet) podRemoved(pod *corev1.Pod) {
 	if isMirror(pod) {
 		kl.mirrorChanged(pod, true)
@@ -211,8 +213,8 @@ func (kl *Kubelet) removePod(pod *corev1.Pod) {
 	kl.housekeepingSoon()
 }
 
-// mirrorChanged tells a static pod's worker that its mirror pod came, changed or went. A mirror that went is handed
-// on as it last was: that is why one deleted by force comes back only at the pod's next sync.
+// mirrorChanged notifies a static pod's worker that its mirror pod was added, updated or deleted. A deleted mirror pod
+// is passed on in its last state, which is why a force-deleted one is recreated only at the pod's next sync.
 func (kl *Kubelet) mirrorChanged(mirror *corev1.Pod, gone bool) {
 	if gone {
 		kl.known.remove(mirror)
@@ -227,7 +229,7 @@ func (kl *Kubelet) mirrorChanged(mirror *corev1.Pod, gone bool) {
 	kl.workers.update(updateOptions{kind: syncUpdate, pod: static, mirror: mirror})
 }
 
-// reject makes a pod that the node does not admit Failed (rejectPod).
+// reject marks a pod that failed admission as Failed (rejectPod).
 func (kl *Kubelet) reject(pod *corev1.Pod, refusal *refusal) {
 	kl.record(pod, corev1.EventTypeWarning, refusal.reason, refusal.message, sim.Event{Level: storyFor(pod)})
 	message := "Pod was rejected: " + refusal.message
@@ -237,5 +239,5 @@ func (kl *Kubelet) reject(pod *corev1.Pod, refusal *refusal) {
 	status := corev1.PodStatus{Phase: corev1.PodFailed, Reason: refusal.reason, QOSClass: pod.Status.QOSClass,
 		Message: message, ObservedGeneration: pod.Generation}
 	kl.status.set(pod, &status)
-	kl.housekeepingSoon() // containers of it may run
+	kl.housekeepingSoon() // the rejected pod may still have running containers
 }

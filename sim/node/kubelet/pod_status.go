@@ -12,8 +12,9 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models generateAPIPodStatus, convertStatusToAPIStatus, getPhase and the conditions (pkg/kubelet/kubelet_pods.go,
-// status/generate.go, v1.36). Leaves out: resources, volume mounts.
+// Models how the kubelet computes a pod's status: generateAPIPodStatus, convertStatusToAPIStatus, getPhase and the pod
+// conditions (pkg/kubelet/kubelet_pods.go, status/generate.go, v1.36). Leaves out: resource resizing and the state of
+// volume mounts, which are only copied from the spec.
 
 // generateStatus computes the status of a pod from its spec, its containers and its probes.
 func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containerd.PodStatus,
@@ -30,7 +31,7 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	if s.QOSClass == "" {
 		s.QOSClass = qosOf(pod)
 	}
-	if !isStatic(pod) && kl.options.Release.Minor >= 34 { // PodObservedGenerationTracking: beta 1.34
+	if !isStatic(pod) && kl.options.Release.Minor >= 34 { // PodObservedGenerationTracking is beta since v1.34
 		s.ObservedGeneration = pod.Generation
 	}
 	c := statusMaker{kl: kl, w: w, pod: pod, runtime: &status, old: old, terminal: terminal}
@@ -40,10 +41,10 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	s.Phase = c.phase(s)
 	c.keepPhase(s)
 	if c.deadline(s) && !kl.options.Release.KilledPodsKeepStatus {
-		return s // without conditions
+		return s // older releases post this status without conditions
 	}
 	if terminalPhase(pod.Status.Phase) {
-		s.Phase = pod.Status.Phase // there is no way back from what the API shows
+		s.Phase = pod.Status.Phase // a pod never leaves a terminal phase that the API server has recorded
 	}
 	kl.probes.setReadiness(pod, s)
 	c.addresses(s)
@@ -60,7 +61,7 @@ func copyStatus(status *corev1.PodStatus) *corev1.PodStatus {
 	return &s
 }
 
-// statusMaker makes one status.
+// statusBuilder holds the inputs for computing one pod status.
 type statusMaker struct {
 	kl       *Kubelet
 	w        *podWorker
@@ -70,9 +71,9 @@ type statusMaker struct {
 	terminal bool
 }
 
-// keepPhase sees that a pod that has ended does not run again, and that the reason of a phase stays; up to v1.21 only
-// that of an end does: NodeLost goes when the node is back. From v1.27 on one that the kubelet ended is told by its
-// exit codes all the same: Succeeded, if it took its leave with 0.
+// keepPhase keeps a terminal pod from becoming active again, and preserves the reason of an unchanged phase. Up to
+// v1.21 only a terminal phase keeps its reason, so NodeLost is cleared when the node returns. From v1.27 on, a pod that
+// the kubelet terminated gets its phase from its exit codes, and is Succeeded if they are 0.
 func (c *statusMaker) keepPhase(s *corev1.PodStatus) {
 	switch {
 	case terminalPhase(s.Phase) && (c.kl.options.Release.Minor >= 27 || !terminalPhase(c.old.Phase)):
@@ -101,7 +102,7 @@ func (c *statusMaker) addresses(s *corev1.PodStatus) {
 	case len(c.runtime.Sandboxes) > 0 && c.runtime.Sandboxes[0].Ready:
 		s.PodIP = c.runtime.Sandboxes[0].IP
 	default:
-		s.PodIP = c.old.PodIP // of a pod that has ended, it stays to be seen
+		s.PodIP = c.old.PodIP // a terminated pod keeps its last IP address
 	}
 	switch {
 	case s.PodIP == "":
@@ -131,7 +132,7 @@ func statusOf(list []corev1.ContainerStatus, name string) *corev1.ContainerStatu
 	return nil
 }
 
-// container fills in the status of a container; old is the one before, nil if there is none.
+// fillContainerStatus fills in one container's status. old is its previous status, or nil.
 func (c *statusMaker) container(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus,
 	initial bool) {
 	var newest, before *containerd.Container
@@ -149,7 +150,7 @@ func (c *statusMaker) container(s *corev1.ContainerStatus, spec *corev1.Containe
 	if newest == nil {
 		c.neverRan(s, old)
 	} else {
-		var state, last *corev1.ContainerState // as they were
+		var state, last *corev1.ContainerState // the previous states, which are reused if unchanged
 		if old != nil {
 			state, last = &old.State, &old.LastTerminationState
 		}
@@ -174,8 +175,8 @@ func (c *statusMaker) container(s *corev1.ContainerStatus, spec *corev1.Containe
 	c.waitingForRestart(spec, newest, s, initial)
 }
 
-// asRun says how the container was run: its resources (from v1.33 on), its user and what is mounted (v1.31; the
-// releases that have these gates on by default).
+// setRuntimeDetails sets the container's user and volume mounts (from v1.31) and its resources (from v1.33). These are
+// the releases that enable the feature gates by default.
 func (c *statusMaker) asRun(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus) {
 	minor := c.kl.options.Release.Minor
 	if minor < 31 {
@@ -201,7 +202,7 @@ func (c *statusMaker) asRun(s *corev1.ContainerStatus, spec *corev1.Container, o
 	}
 }
 
-// neverRan is the status of a container that the runtime knows nothing of.
+// fillStatusWithoutRun fills in the status of a container that the runtime has no record of.
 func (c *statusMaker) neverRan(s, old *corev1.ContainerStatus) {
 	code := "ContainerCreating"
 	if len(c.pod.Spec.InitContainers) > 0 {
@@ -219,7 +220,7 @@ func (c *statusMaker) neverRan(s, old *corev1.ContainerStatus) {
 		s.ContainerID = old.ContainerID
 		s.ImageID = old.ImageID
 	case old.State.Running != nil && old.LastTerminationState.Terminated == nil:
-		// It ran and is gone: it counts as one that has ended, and the pod does not go back to Pending.
+		// The container was running and has disappeared. It counts as terminated, so the pod does not return to Pending.
 		s.LastTerminationState = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
 			Reason: "ContainerStatusUnknown", ExitCode: 137,
 			Message: "The container could not be located when the pod was deleted.  The container used to be Running"}}
@@ -229,7 +230,8 @@ func (c *statusMaker) neverRan(s, old *corev1.ContainerStatus) {
 	}
 }
 
-// waitingForRestart shows why a container that should run does not: the reason of the last attempt to start it.
+// setWaitingReason shows the reason of the last failed start attempt in the status of a container that should be
+// running.
 func (c *statusMaker) waitingForRestart(spec *corev1.Container, newest *containerd.Container,
 	s *corev1.ContainerStatus, initial bool) {
 	if c.terminal || c.w == nil || newest != nil && newest.State == containerd.Running {
@@ -248,7 +250,7 @@ func (c *statusMaker) waitingForRestart(spec *corev1.Container, newest *containe
 	s.State = waiting(nil, why.code, why.message)
 }
 
-// state is how a run stands; was, if not nil, is a state that is shared when it is the same.
+// containerState converts a run to its API state. If was is not nil and describes the same state, its memory is reused.
 func (c *statusMaker) state(run *containerd.Container, was *corev1.ContainerState) corev1.ContainerState {
 	if was == nil {
 		was = &corev1.ContainerState{}
@@ -271,7 +273,7 @@ func (c *statusMaker) state(run *containerd.Container, was *corev1.ContainerStat
 	return waiting(was, "ContainerCreating", "")
 }
 
-// waiting is the state of a container that waits; was is as in state.
+// waitingState returns a Waiting container state. If was is not nil and describes the same state, its memory is reused.
 func waiting(was *corev1.ContainerState, code, message string) corev1.ContainerState {
 	if was != nil && was.Waiting != nil && was.Waiting.Reason == code && was.Waiting.Message == message {
 		return corev1.ContainerState{Waiting: was.Waiting}
@@ -281,7 +283,7 @@ func waiting(was *corev1.ContainerState, code, message string) corev1.ContainerS
 
 func seconds(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
 
-// phase is getPhase.
+// phase computes the pod's phase (getPhase).
 func (c *statusMaker) phase(s *corev1.PodStatus) corev1.PodPhase {
 	pending, running, failed := c.initPhase(s)
 	if failed {
@@ -325,7 +327,7 @@ func (c *statusMaker) phase(s *corev1.PodStatus) corev1.PodPhase {
 	return corev1.PodFailed
 }
 
-// initPhase is what init containers and sidecars mean for the phase.
+// initPhase reports how init containers and sidecars affect the pod's phase.
 func (c *statusMaker) initPhase(s *corev1.PodStatus) (pending, running, failed bool) {
 	begun := false
 	if len(c.pod.Spec.InitContainers) > 0 {
@@ -351,7 +353,7 @@ func (c *statusMaker) initPhase(s *corev1.PodStatus) (pending, running, failed b
 	return pending, running, failed
 }
 
-// kubeletConditions are those that only the kubelet sets (kubetypes.PodConditionByKubelet).
+// isKubeletCondition reports whether a pod condition is owned by the kubelet (kubetypes.PodConditionByKubelet).
 func byKubelet(kind corev1.PodConditionType) bool {
 	switch kind {
 	case corev1.PodReadyToStartContainers, corev1.PodInitialized, corev1.PodReady, corev1.ContainersReady,
@@ -389,7 +391,7 @@ func (c *statusMaker) conditions(s *corev1.PodStatus) []corev1.PodCondition {
 		condition(corev1.PodScheduled, generation, true, "", ""))
 }
 
-// conditionIn finds a condition, nil if it is not there.
+// findCondition returns the pod condition of the given type, or nil if there is none.
 func conditionIn(list []corev1.PodCondition, kind corev1.PodConditionType) *corev1.PodCondition {
 	for i := range list {
 		if list[i].Type == kind {
@@ -399,7 +401,7 @@ func conditionIn(list []corev1.PodCondition, kind corev1.PodConditionType) *core
 	return nil
 }
 
-// replaceCondition puts a condition, if there is one, in the place of that of its type or at the end.
+// replaceCondition replaces the condition of the same type with c, or appends c. It does nothing if c is nil.
 func replaceCondition(list []corev1.PodCondition, c *corev1.PodCondition) []corev1.PodCondition {
 	if c == nil {
 		return list
@@ -439,8 +441,8 @@ func (c *statusMaker) initialized(s *corev1.PodStatus) (is bool, code, message s
 	return true, "", ""
 }
 
-// wasInitialized: a container that runs or has ended shows it; from v1.36 on (RestartAllContainersOnContainerExits)
-// what was initialized once stays so.
+// wasInitialized reports whether a main container is running or has exited, which implies initialization. From v1.36 on
+// (RestartAllContainersOnContainerExits), a pod that was once initialized stays initialized.
 func (c *statusMaker) wasInitialized(s *corev1.PodStatus) bool {
 	for i := range s.ContainerStatuses {
 		if state := &s.ContainerStatuses[i].State; state.Running != nil || state.Terminated != nil {
@@ -452,7 +454,8 @@ func (c *statusMaker) wasInitialized(s *corev1.PodStatus) bool {
 	})
 }
 
-// anyContainerBegan: once a container has run in the sandbox the pod was initialized.
+// anyContainerStarted reports whether a main container has run in the current sandbox, which implies that the pod was
+// initialized.
 func (c *statusMaker) anyContainerBegan() bool {
 	for i := range c.pod.Spec.Containers {
 		run := latest(c.runtime, c.pod.Spec.Containers[i].Name)

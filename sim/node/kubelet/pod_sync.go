@@ -13,11 +13,11 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models Kubelet.SyncPod, SyncTerminatingPod, SyncTerminatingRuntimePod and SyncTerminatedPod
-// (pkg/kubelet/kubelet.go, v1.36).
+// Models the steps of a pod's lifecycle: Kubelet.SyncPod, SyncTerminatingPod, SyncTerminatingRuntimePod and
+// SyncTerminatedPod (pkg/kubelet/kubelet.go, v1.36).
 
-// syncPod brings a pod's containers to what its spec says. terminal: it has run its course. relist: something was
-// done, so PLEG should look at once.
+// syncPod reconciles a pod's containers with its spec. terminal reports that the pod has reached a terminal phase.
+// relist reports that something changed, so PLEG should relist the pod immediately.
 func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status containerd.PodStatus) (terminal,
 	relist bool,
 	err error) {
@@ -49,7 +49,7 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status c
 	return false, done > 0, err
 }
 
-// syncTerminatingPod stops a pod's containers and reports their end.
+// syncTerminatingPod stops a pod's containers and records their final status.
 func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updateOptions, status containerd.PodStatus,
 	statusFns []func(*corev1.PodStatus)) error {
 	pod := o.pod
@@ -73,8 +73,8 @@ func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updateOption
 	return nil
 }
 
-// syncTerminatingRuntimePod stops a pod that only the runtime knows, within a second; up to v1.21 it has its own grace
-// period.
+// syncTerminatingRuntimePod stops an orphaned pod that only the runtime knows. The grace period is one second, or the
+// pod's own up to v1.21.
 func (kl *Kubelet) syncTerminatingRuntimePod(p *sim.Proc, orphan *containerd.PodStatus) error {
 	grace := int64(1)
 	status, err := kl.runtime.Status(orphan.UID)
@@ -93,7 +93,7 @@ func (kl *Kubelet) syncTerminatingRuntimePod(p *sim.Proc, orphan *containerd.Pod
 	return nil
 }
 
-// syncTerminatedPod cleans up after a pod whose containers have ended.
+// syncTerminatedPod cleans up a pod whose containers have exited.
 func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod, status containerd.PodStatus) error {
 	kl.status.set(pod, kl.generateStatus(w, pod, status, true))
 	w.mounted = false
@@ -105,8 +105,8 @@ func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	return nil
 }
 
-// removeAll removes a dead pod's containers and sandboxes from the runtime. The sandboxes follow half a minute later in
-// reality (container GC); nothing shows them.
+// removeAll removes a terminated pod's containers and sandboxes from the runtime. The real container GC removes the
+// sandboxes about 30 seconds later, but the difference is not observable.
 func (kl *Kubelet) removeAll(p *sim.Proc, uid types.UID) {
 	status, err := kl.runtime.Status(uid)
 	if err != nil {
@@ -122,12 +122,12 @@ func (kl *Kubelet) removeAll(p *sim.Proc, uid types.UID) {
 const (
 	mountPoll       = 300 * time.Millisecond        // podAttachAndMountRetryInterval (volumemanager/volume_manager.go)
 	mountTimeout    = 2*time.Minute + 3*time.Second // podAttachAndMountTimeout
-	mountRetryFirst = 500 * time.Millisecond        // goroutinemap exponentialbackoff
+	mountRetryFirst = 500 * time.Millisecond        // the initial delay of goroutinemap's exponentialbackoff
 	mountRetryLast  = 2*time.Minute + 2*time.Second
 )
 
-// waitForMount waits for a pod's volumes: looked at once at the start and every 300 ms, they are there at the second
-// look when what they need exists (volume manager's WaitForAttachAndMount).
+// waitForMount waits for a pod's volumes, checking at the start and then every 300ms. If their sources exist, they are
+// mounted by the second check (the volume manager's WaitForAttachAndMount).
 func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) error {
 	if w.mounted || len(pod.Spec.Volumes) == 0 {
 		return nil
@@ -165,7 +165,7 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 	}
 }
 
-// backoffError says that something is not done before a moment (kubecontainer.BackoffError).
+// backoffError reports that an operation is in backoff until the given time (kubecontainer.BackoffError).
 type backoffError struct {
 	until   sim.Time
 	message string
@@ -173,9 +173,9 @@ type backoffError struct {
 
 func (e *backoffError) Error() string { return e.message }
 
-// forgetPod drops the back-offs of a pod that is gone.
+// forgetPod deletes the backoff entries of a removed pod.
 func (b *backoff) forgetPod(uid types.UID) {
-	for key := range b.entries { // any order: deletes what matches
+	for key := range b.entries { // any order: every matching key is deleted
 		if strings.HasSuffix(key, string(uid)) {
 			delete(b.entries, key)
 		}

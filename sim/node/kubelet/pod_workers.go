@@ -11,10 +11,11 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models the kubelet's pod workers (pkg/kubelet/pod_workers.go, v1.36): one worker a pod, its states sync,
-// terminating, terminated, the queue of next syncs, static pods that wait for their name.
+// Models the kubelet's pod workers (pkg/kubelet/pod_workers.go, v1.36): one worker per pod, its states (syncing,
+// terminating, terminated), the queue of upcoming syncs, and static pods that wait for a predecessor with the same
+// name.
 
-// syncKind says why a worker is asked to work (kubetypes.SyncPodType).
+// syncKind is the reason for a pod sync (kubetypes.SyncPodType).
 type syncKind uint8
 
 const (
@@ -24,13 +25,13 @@ const (
 	syncKill
 )
 
-// updateOptions is what a worker is asked to do (UpdatePodOptions).
+// updateOptions is a request to a pod worker (UpdatePodOptions).
 type updateOptions struct {
 	kind     syncKind
 	pod      *corev1.Pod
 	mirror   *corev1.Pod
-	orphan   *containerd.PodStatus // of a pod that only the runtime knows
-	override *int64                // grace period
+	orphan   *containerd.PodStatus // the runtime status of a pod that only the runtime knows
+	override *int64                // overrides the termination grace period, in seconds
 	statusFn func(*corev1.PodStatus)
 	cause    sim.EventID
 }
@@ -39,51 +40,51 @@ type updateOptions struct {
 type podWorkers struct {
 	kl     *Kubelet
 	byUID  map[types.UID]*podWorker
-	order  []*podWorker // as they came
+	order  []*podWorker // the workers in order of creation
 	waits  map[string][]types.UID
-	starts map[string]types.UID // static pods that run, by full name
+	starts map[string]types.UID // the UIDs of the started static pods, by full name
 }
 
-// podWorker works for one pod.
+// podWorker drives the lifecycle of one pod.
 type podWorker struct {
 	kl       *Kubelet
 	uid      types.UID
-	fullName string      // of a static pod
-	pod      *corev1.Pod // the last that it was told of
-	known    *knownPod   // by the sources
+	fullName string      // the pod's full name; set only for static pods
+	pod      *corev1.Pod // the latest version of the pod that the worker has received
+	known    *knownPod   // the pod's entry in the pod manager
 	static   bool
 
 	pending     *updateOptions
-	active      updateOptions // what it was last asked to do
-	asked       bool          // active is set
+	active      updateOptions // the most recent update that the worker has processed
+	asked       bool          // active has been set
 	working     bool
-	at          *sim.Proc // that works
+	at          *sim.Proc // the process that is running the worker loop; nil when idle
 	started     bool
 	terminating bool
 	terminated  bool
 	finished    bool
-	observed    bool // by the runtime
-	restart     bool // asked for while terminating
+	observed    bool // the pod was observed in the runtime
+	restart     bool // the pod was added again while terminating, and must restart afterward
 	grace       int64
 	statusFns   []func(*corev1.PodStatus)
 
-	synced   bool     // at least once
-	lastSync sim.Time // end of the last sync
-	fresh    bool     // PLEG has looked at this pod on its own since then
+	synced   bool     // the pod has been synced at least once
+	lastSync sim.Time // when the last sync finished
+	fresh    bool     // PLEG has relisted this pod on request since the last sync
 	timer    sim.Timer
-	deadline sim.Timer       // of the pod's activeDeadlineSeconds
-	waits    bool            // in resyncs
-	body     func(*sim.Proc) // loop
-	dirty    bool            // something has changed since the last sync, or it failed
-	changes  int             // of its containers, as the runtime tells
-	seen     int             // by PLEG
+	deadline sim.Timer       // fires when the pod's activeDeadlineSeconds expires
+	waits    bool            // the worker is parked in the kubelet's resyncQueue
+	body     func(*sim.Proc) // the loop method value, cached to avoid an allocation
+	dirty    bool            // something has changed since the last sync, or that sync failed
+	changes  int             // the number of container changes that the runtime has reported
+	seen     int             // the number of container changes that PLEG has processed
 
 	mounted bool
-	follows bool              // a container has seen files of the API, so each sync brings them up to date
-	reasons map[string]reason // why containers could not be started (reasonCache)
+	follows bool              // a container has used files from API volumes, so each sync refreshes them
+	reasons map[string]reason // why each container failed to start (reasonCache)
 }
 
-// reason is what a waiting container's status says.
+// waitingReason is the reason and message in a waiting container's status.
 type reason struct{ code, message string }
 
 func (ws *podWorkers) init(kl *Kubelet) {
@@ -93,7 +94,8 @@ func (ws *podWorkers) init(kl *Kubelet) {
 
 func (ws *podWorkers) get(uid types.UID) *podWorker { return ws.byUID[uid] }
 
-// couldRun reports whether containers of the pod may still run (CouldHaveRunningContainers).
+// couldHaveRunningContainers reports whether a pod may still have running containers, like the upstream method of the
+// same name.
 func (ws *podWorkers) couldRun(uid types.UID) bool {
 	if w := ws.byUID[uid]; w != nil {
 		return !w.terminated
@@ -101,14 +103,14 @@ func (ws *podWorkers) couldRun(uid types.UID) bool {
 	return !ws.kl.sourcesReady()
 }
 
-// update tells a pod's worker of a change (UpdatePod).
+// update delivers a change to a pod's worker, creating the worker if necessary (UpdatePod).
 func (ws *podWorkers) update(o updateOptions) {
 	o.cause = ws.kl.kernel.Cause()
 	uid := o.podUID()
 	w, known := ws.byUID[uid]
 	if !known {
 		if o.pod != nil && o.pod.DeletionTimestamp == nil {
-			o.cause = max(o.cause, ws.kl.startedBy) // of a pod older than this kubelet: that it started
+			o.cause = max(o.cause, ws.kl.startedBy) // for a pod that is older than this kubelet, the cause is the kubelet's start
 		}
 		w = ws.add(uid, &o)
 	}
@@ -154,14 +156,14 @@ func (ws *podWorkers) update(o updateOptions) {
 	w.dirty = true
 	w.pending = &o
 	if interrupts && w.working && w.interruptible() && !ws.kl.kernel.Broken("interrupted sync") {
-		w.at.Cancel() // what it does for the pod, such as pulling an image, is of no use any more
+		w.at.Cancel() // cancel the current sync: its work, such as an image pull, is no longer needed
 		return
 	}
 	w.work()
 }
 
-// interruptible reports whether a deletion ends what the worker does. Before v1.22 it did not, but the kubelet
-// confirmed the deletion of a pod in which nothing ran without waiting for the worker.
+// interruptible reports whether deleting the pod cancels the worker's current sync. Releases before v1.22 did not
+// cancel it, but confirmed the deletion of a pod without containers without waiting for the worker.
 func (w *podWorker) interruptible() bool {
 	if minor := w.kl.options.Release.Minor; minor >= 22 {
 		return minor >= 26
@@ -213,7 +215,7 @@ func (w *podWorker) decideTermination(o *updateOptions, runtimeOnly bool) {
 	}
 }
 
-// effectiveGrace is the shortest grace period that anybody has asked for (calculateEffectiveGracePeriod).
+// effectiveGrace returns the shortest grace period that has been requested, in seconds (calculateEffectiveGracePeriod).
 func (w *podWorker) effectiveGrace(o *updateOptions) int64 {
 	grace, overridden := w.grace, false
 	shorten := func(seconds *int64) {
@@ -231,8 +233,8 @@ func (w *podWorker) effectiveGrace(o *updateOptions) int64 {
 	return max(grace, 1)
 }
 
-// refresh replaces the pod that the worker was told of by one that differs only in status. Nobody is to hold on to an
-// older one: a cluster has as many as pods.
+// refresh replaces the worker's pod with a version that differs only in status. Keeping the older version alive would
+// cost one extra object per pod in the cluster.
 func (w *podWorker) refresh(pod *corev1.Pod) {
 	w.pod = pod
 	if w.active.pod != nil {
@@ -243,7 +245,7 @@ func (w *podWorker) refresh(pod *corev1.Pod) {
 	}
 }
 
-// work starts a process for the worker unless one is at it. It goes on until there is nothing left to do.
+// ensureRunning starts the worker's process unless it is already running. The process exits when no update is pending.
 func (w *podWorker) work() {
 	if w.working {
 		return
@@ -256,7 +258,8 @@ func (w *podWorker) work() {
 	w.at = w.kl.scope.Go("pod worker", w.body)
 }
 
-// loop is podWorkerLoop, up to where nothing is pending. A process that was canceled leaves the rest to another.
+// loop processes updates until none is pending (podWorkerLoop). If its process was canceled, it starts a new one for
+// the remaining work.
 func (w *podWorker) loop(p *sim.Proc) {
 	more := true
 	for more && !p.Canceled() && w.pending != nil && w.kl.workers.byUID[w.uid] == w {
@@ -268,7 +271,7 @@ func (w *podWorker) loop(p *sim.Proc) {
 	}
 }
 
-// turn takes the pending update and does its work; false when the worker cannot go on now.
+// processPending processes the pending update. It returns false if the worker cannot continue for now.
 func (w *podWorker) turn(p *sim.Proc) bool {
 	ws := &w.kl.workers
 	o := w.pending
@@ -295,7 +298,8 @@ func (w *podWorker) turn(p *sim.Proc) bool {
 	return true
 }
 
-// remember keeps the last pod and mirror for when the worker is only asked to kill (mergeLastUpdate).
+// mergeLastUpdate saves the latest pod and mirror pod for later updates that only ask for a kill, like the upstream
+// method of the same name.
 func (w *podWorker) remember(o *updateOptions) {
 	w.asked = true
 	if o.pod != nil {
@@ -357,12 +361,12 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 	return err, phaseTransition
 }
 
-// complete queues the next sync (completeWork).
+// complete queues the pod's next sync (completeWork).
 func (w *podWorker) complete(phaseTransition bool, err error) {
 	kl := w.kl
 	w.dirty = w.dirty || err != nil
 	switch {
-	case phaseTransition: // on to the next state (requeueLastPodUpdate)
+	case phaseTransition: // proceed to the next lifecycle state immediately (requeueLastPodUpdate)
 		if w.pending == nil {
 			again := w.active
 			again.override, again.cause = &w.grace, kl.kernel.Cause()
@@ -375,7 +379,7 @@ func (w *podWorker) complete(phaseTransition bool, err error) {
 	}
 }
 
-// retryAfter is when a sync that failed is done again.
+// retryAfter returns the delay before a failed sync is retried.
 func (kl *Kubelet) retryAfter(err error) time.Duration {
 	var expiry *backoffError
 	if errors.As(err, &expiry) && kl.options.Release.RestartAtExpiry {
@@ -384,7 +388,7 @@ func (kl *Kubelet) retryAfter(err error) time.Duration {
 	return backOffPeriod
 }
 
-// wanted returns the pod as its source has it, nil when none has.
+// desiredPod returns the pod as its source currently defines it, or nil if no source has it.
 func (w *podWorker) wanted() *corev1.Pod {
 	if w.known == nil || w.known.pod == nil {
 		w.known = w.kl.known.byUID[w.uid]
@@ -395,8 +399,8 @@ func (w *podWorker) wanted() *corev1.Pod {
 	return w.known.pod
 }
 
-// Run is a due entry of the work queue. Where nothing has changed since the last sync there is nothing to do but to
-// wait for the next: all that a sync would look at tells when it changes.
+// Run handles the worker's due entry in the work queue. If nothing has changed since the last sync, it only queues the
+// next one, because every input of a sync notifies the worker when it changes.
 func (w *podWorker) Run() {
 	kl := w.kl
 	pod := w.wanted()
@@ -418,7 +422,8 @@ func (w *podWorker) Run() {
 	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: mirror})
 }
 
-// allowStart lets a static pod start only when no other of its name runs (allowPodStart).
+// allowStart reports whether a pod can start now, and whether it can ever start. A static pod must wait until no other
+// pod with its name is running (allowPodStart).
 func (ws *podWorkers) allowStart(w *podWorker, o *updateOptions) (can, ever bool) {
 	if o.pod == nil {
 		return false, false
@@ -444,7 +449,7 @@ func (ws *podWorkers) allowStaticStart(w *podWorker) bool {
 	for i, uid := range waiting {
 		first := ws.byUID[uid]
 		if first == nil || first.terminating {
-			continue // it will never start
+			continue // this pod will never start
 		}
 		if first != w {
 			ws.waits[w.fullName] = waiting[i:]
@@ -461,7 +466,7 @@ func (ws *podWorkers) allowStaticStart(w *podWorker) bool {
 	return true
 }
 
-// cleanupUnstarted ends a worker whose pod was terminated before it could start (cleanupUnstartedPod).
+// cleanupUnstarted finishes a worker whose pod was terminated before it could start (cleanupUnstartedPod).
 func (w *podWorker) cleanupUnstarted() {
 	w.terminating = true
 	w.terminated = true
@@ -470,14 +475,14 @@ func (w *podWorker) cleanupUnstarted() {
 	w.kl.housekeepingSoon()
 }
 
-// release lets the next static pod of the same name start.
+// release allows the next static pod with the same name to start.
 func (ws *podWorkers) release(w *podWorker) {
 	if ws.starts[w.fullName] == w.uid {
 		delete(ws.starts, w.fullName)
 	}
 }
 
-// forget removes a finished worker (removeTerminatedWorker's end).
+// forget removes a finished worker (the last step of removeTerminatedWorker).
 func (ws *podWorkers) forget(w *podWorker) {
 	ws.release(w)
 	w.unqueue()

@@ -9,10 +9,11 @@ import (
 	"ksim/sim"
 )
 
-// Models how the kubelet makes room for a critical pod (pkg/kubelet/preemption/preemption.go, v1.36): one that lacks
-// nothing but resources is let in once others have ended. Leaves out: that all other pods wait for that.
+// Models the kubelet's preemption for critical pods (pkg/kubelet/preemption/preemption.go, v1.36): a critical pod that
+// lacks only resources is admitted once other pods have been killed. Leaves out: blocking the admission of all other
+// pods in the meantime.
 
-// shortage is what a node lacks for a pod (InsufficientResourceError).
+// shortage describes a resource of which the node has too little for a pod (InsufficientResourceError).
 type shortage struct {
 	name                      corev1.ResourceName
 	requested, used, capacity int64
@@ -24,7 +25,7 @@ func (s *shortage) refusal() *refusal {
 		s.name, s.requested, s.used, s.capacity)}
 }
 
-// makeRoom ends other pods for a critical one, then lets it in.
+// preemptAndAdmit kills other pods to free resources for a critical pod, and then admits it.
 func (kl *Kubelet) makeRoom(pod *corev1.Pod, lacks []shortage) {
 	victims, missing := kl.preempted(pod, lacks)
 	if missing != "" {
@@ -46,8 +47,8 @@ func (kl *Kubelet) makeRoom(pod *corev1.Pod, lacks []shortage) {
 	})
 }
 
-// preempted chooses whom to end: as few as possible, BestEffort pods before Burstable before Guaranteed ones; missing
-// words what even all of them would not free.
+// selectVictims chooses as few pods as possible to preempt, preferring BestEffort over Burstable over Guaranteed pods.
+// If even all candidates would not free enough, missing describes the remaining shortage.
 func (kl *Kubelet) preempted(pod *corev1.Pod, lacks []shortage) (victims []*podWorker, missing string) {
 	needs := make([]need, len(lacks))
 	for i, s := range lacks {
@@ -79,7 +80,7 @@ func (kl *Kubelet) preempted(pod *corev1.Pod, lacks []shortage) (victims []*podW
 	return slices.Concat(cheap, middle, dear), ""
 }
 
-// preemptable reports whether a pod may be ended for another (kubetypes.Preemptable).
+// preemptable reports whether pod may be preempted in favor of preemptor (kubetypes.Preemptable).
 func preemptable(by, pod *corev1.Pod) bool {
 	if isCritical(by) && !isCritical(pod) {
 		return true
@@ -87,13 +88,13 @@ func preemptable(by, pod *corev1.Pod) bool {
 	return by.Spec.Priority != nil && pod.Spec.Priority != nil && *by.Spec.Priority > *pod.Spec.Priority
 }
 
-// need is how much of a resource has to be freed (admissionRequirement).
+// admissionRequirement is the amount of a resource that must be freed, like the upstream type of the same name.
 type need struct {
 	name     corev1.ResourceName
 	quantity int64
 }
 
-// subtract returns what is still needed once those pods are gone.
+// subtract returns the requirements that remain after the given pods are removed.
 func subtract(needs []need, pods []*podWorker) (left []need) {
 	for _, n := range needs {
 		for _, w := range pods {
@@ -106,8 +107,8 @@ func subtract(needs []need, pods []*podWorker) (left []need) {
 	return left
 }
 
-// closest takes pods until nothing is needed, each time the one that leaves the least, of equals the smaller one
-// (getPodsToPreemptByDistance).
+// selectByDistance picks pods until all requirements are met. Each step takes the pod that leaves the least to free,
+// and the smaller pod in a tie (getPodsToPreemptByDistance).
 func closest(pods []*podWorker, needs []need) (chosen []*podWorker) {
 	pods = slices.Clone(pods)
 	for len(needs) > 0 && len(pods) > 0 {
@@ -125,7 +126,8 @@ func closest(pods []*podWorker, needs []need) (chosen []*podWorker) {
 	return chosen
 }
 
-// distance is the sum of the squares of the parts that would still be needed, in millionths squared.
+// distance returns the sum of the squared fractions of each requirement that would remain after removing pod. The
+// fractions are in millionths.
 func distance(pod *corev1.Pod, needs []need) (sum int64) {
 	for _, n := range needs {
 		if left := n.quantity - amount(pod, n.name); left > 0 {
@@ -148,7 +150,8 @@ func smaller(a, b *corev1.Pod) bool {
 	return true
 }
 
-// amount is what a pod asks for of a resource, CPU in thousandths; each pod is one of pods.
+// requestedAmount returns a pod's request for a resource as an integer. CPU is in millicores, and each pod counts as 1
+// toward the pods resource.
 func amount(pod *corev1.Pod, name corev1.ResourceName) int64 {
 	if name == corev1.ResourcePods {
 		return 1

@@ -14,11 +14,12 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models the probes themselves (pkg/kubelet/prober/prober.go, pkg/probe, v1.36): HTTP asked of simulated components
-// over the machine's network; commands played; servers answer as their behaviour says.
+// Models the execution of probes (pkg/kubelet/prober/prober.go, pkg/probe, v1.36): HTTP probes of simulated components
+// go over the machine's network, exec probes run in the container, and other servers respond according to their
+// configured behavior.
 
-// probeTransport asks components of the machine. The real prober opens a connection for each probe; here one is kept,
-// whose end is noticed as early.
+// probeTransport sends HTTP probes to simulated components. The real prober opens a connection for each probe; this one
+// reuses a connection, which detects failures just as early.
 type probeTransport struct {
 	kl        *Kubelet
 	transport *hardware.Transport
@@ -33,7 +34,7 @@ func (t *probeTransport) get() *hardware.Transport {
 	return t.transport
 }
 
-// probe asks the container and goes on with the answer.
+// probe runs one probe against the container and handles the result.
 func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 	kl := w.kl
 	run := kl.runOf(w.uid, s.ContainerID)
@@ -41,7 +42,7 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 		w.schedule(kl.kernel.Now())
 		return
 	}
-	if name := portName(w.spec); name != "" && w.port(pod) == 0 { // the result of such a probe is thrown away
+	if name := portName(w.spec); name != "" && w.port(pod) == 0 { // a probe of an unknown named port is an error, and its result is discarded
 		kl.recordIn(of{pod, w.name}, corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe errored and resulted in "+
 			"unknown state: strconv.Atoi: parsing %q: invalid syntax", w.kind, name), sim.Event{Level: sim.Detail})
 		w.schedule(kl.kernel.Now())
@@ -60,7 +61,7 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 	w.again(run, result)
 }
 
-// runOf finds a run of a pod's container by its ID.
+// runOf returns the container run with the given status ID in a pod, or nil.
 func (kl *Kubelet) runOf(uid types.UID, id string) *containerd.Container {
 	status, err := kl.runtime.Status(uid)
 	if err != nil {
@@ -74,7 +75,7 @@ func (kl *Kubelet) runOf(uid types.UID, id string) *containerd.Container {
 	return nil
 }
 
-// again schedules the next tick that can matter.
+// scheduleNextProbe schedules the next probe whose result could matter.
 func (w *probeWorker) again(run *containerd.Container, result probeResult) {
 	if w.stopped || w.onHold {
 		return
@@ -93,7 +94,8 @@ func (w *probeWorker) again(run *containerd.Container, result probeResult) {
 	}
 }
 
-// steady reports whether a probe that has succeeded does so until the container's next change, or until Resume.
+// isStable reports whether a successful probe will keep succeeding until the container's next change or a call to
+// Resume.
 func (w *probeWorker) steady(run *containerd.Container) bool {
 	switch {
 	case run.Process() != nil:
@@ -105,13 +107,14 @@ func (w *probeWorker) steady(run *containerd.Container) bool {
 	return pod != nil && run.ServerAt(w.port(pod)) == run && (w.spec.HTTPGet == nil || run.Steady(w))
 }
 
-// rest reports whether the worker need not ask a program that is well, until Resume.
+// quiesce tries to suspend the probing of a healthy component until Resume is called, and reports whether it is
+// suspended.
 func (w *probeWorker) rest() bool {
 	w.resting = w.resting || w.kl.machine.Datacenter().Rest(w)
 	return w.resting
 }
 
-// Resume has the worker ask again from the next tick on.
+// Resume restarts probing at the worker's next tick.
 func (w *probeWorker) Resume() {
 	rested := w.resting
 	w.resting = false
@@ -120,7 +123,7 @@ func (w *probeWorker) Resume() {
 	}
 }
 
-// execute runs the probe's command in the container.
+// runExecProbe runs the probe's command in the container.
 func (w *probeWorker) execute(pod *corev1.Pod, run *containerd.Container) {
 	w.probing = true
 	w.kl.process.Go("probe", func(p *sim.Proc) {
@@ -138,7 +141,7 @@ func (w *probeWorker) execute(pod *corev1.Pod, run *containerd.Container) {
 	})
 }
 
-// outcome is what a server answers.
+// computeResult returns the probe's result for an unsimulated server, based on its configured behavior.
 func (w *probeWorker) outcome(pod *corev1.Pod, run *containerd.Container) (probeResult, string) {
 	if w.spec.Exec != nil {
 		if err := run.NotFound(w.spec.Exec.Command[0]); err != nil {
@@ -167,7 +170,7 @@ func (w *probeWorker) outcome(pod *corev1.Pod, run *containerd.Container) (probe
 	return success, ""
 }
 
-// isAnswered reports whether a server answers this kind of probe now.
+// serverPasses reports whether a server currently passes this kind of probe.
 func (w *probeWorker) isAnswered(server *containerd.Container) bool {
 	if w.kind == readiness {
 		return server.Answers(w.kl.kernel.Now())
@@ -175,7 +178,7 @@ func (w *probeWorker) isAnswered(server *containerd.Container) bool {
 	return server.AnswersLiveness(w.kl.kernel.Now())
 }
 
-// get is the outcome of an HTTP probe that reaches a server.
+// httpResult returns the result of an HTTP probe that reaches a server.
 func (w *probeWorker) get(server *containerd.Container, address string) (probeResult, string) {
 	switch status := server.Get(w.spec.HTTPGet.Path).Status; {
 	case !w.isAnswered(server):
@@ -205,10 +208,10 @@ func (w *probeWorker) url(address string) string {
 	return scheme + "://" + address + w.spec.HTTPGet.Path
 }
 
-// port is the probe's, looked up by name among the container's.
+// port returns the probe's port number, resolving a name against the container's ports.
 func (w *probeWorker) port(pod *corev1.Pod) int { return probePort(w.spec, containerSpec(pod, w.name)) }
 
-// portName is the name by which a probe asks for its port, "" if it has a number.
+// portName returns the name of a probe's port, or "" if the port is a number.
 func portName(probe *corev1.Probe) string {
 	switch {
 	case probe.HTTPGet != nil:
@@ -219,7 +222,8 @@ func portName(probe *corev1.Probe) string {
 	return ""
 }
 
-// probePort is the port that a probe asks, 0 if it is none or asks no port.
+// probePort returns the port number that a probe connects to, or 0 if the probe is nil, has no port, or names an
+// unknown one.
 func probePort(probe *corev1.Probe, of *corev1.Container) int {
 	var port int32
 	var name string
@@ -243,7 +247,7 @@ func probePort(probe *corev1.Probe, of *corev1.Container) int {
 	return 0
 }
 
-// address is where the probe of a program goes: to the machine itself.
+// address returns the host:port at which a simulated component is probed. The host defaults to the machine itself.
 func (w *probeWorker) address(pod *corev1.Pod) string {
 	if w.target != "" {
 		return w.target
@@ -259,7 +263,8 @@ func (w *probeWorker) address(pod *corev1.Pod) string {
 	return target
 }
 
-// ask sends the probe to a simulated component. A tick that passes meanwhile is made up for at once.
+// sendHTTPProbe sends the probe to a simulated component. If a tick passes while it is in flight, the next probe runs
+// immediately.
 func (w *probeWorker) ask(pod *corev1.Pod, run *containerd.Container) {
 	kl := w.kl
 	address := w.address(pod)
@@ -285,7 +290,8 @@ func (w *probeWorker) ask(pod *corev1.Pod, run *containerd.Container) {
 	})
 }
 
-// judge says what an answer means: 200 to 399 is healthy (pkg/probe/http/http.go).
+// interpretResponse converts an HTTP response to a probe result. Statuses 200 to 399 are healthy
+// (pkg/probe/http/http.go).
 func (w *probeWorker) judge(answer any, err error, address string) (probeResult, string) {
 	response, ok := answer.(hardware.HTTPAnswer)
 	status := 0

@@ -11,11 +11,11 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models the kubelet's prober (pkg/kubelet/prober/{worker,prober_manager}.go, v1.36): a worker for each probe of each
-// container, its ticks, thresholds and results. A tick that cannot change anything is left out: of a container whose
-// answer is known until a known time, of a program that is well while nothing happens, and of a worker that waits for
-// news of its container. Leaves out: gRPC beyond asking the port; that up to v1.20 the first probe of every container
-// comes after a random part of its period.
+// Models the kubelet's prober (pkg/kubelet/prober/{worker,prober_manager}.go, v1.36): one worker for each probe of each
+// container, with its ticks, thresholds and results. Ticks that cannot change anything are skipped: while a container's
+// response is known in advance, while a healthy component is idle, and while a worker waits for a container status
+// change. Leaves out: gRPC probes beyond checking the port, and the random initial delay that every container's first
+// probe had up to v1.20.
 
 type probeType uint8
 
@@ -35,11 +35,11 @@ const (
 	failure
 )
 
-// proberManager holds the workers, and the results that are in force by container.
+// proberManager holds the probe workers and the current probe results of each container.
 type proberManager struct {
 	kl      *Kubelet
 	byPod   map[types.UID][]*probeWorker
-	results [3]map[string]probeResult // by container ID
+	results [3]map[string]probeResult // the current results, indexed by probe type and container ID
 	web     probeTransport
 
 	userAgent string
@@ -50,19 +50,19 @@ type probeWorker struct {
 	kl        *Kubelet
 	uid       types.UID
 	kind      probeType
-	name      string // of the container
-	initial   bool   // an init container
+	name      string // the container's name
+	initial   bool   // the container is an init container
 	spec      *corev1.Probe
-	base      sim.Time // a tick
-	container string   // ID
+	base      sim.Time // the time of one tick, from which all other ticks are derived
+	container string   // the ID of the container run being probed
 	last      probeResult
-	run       int // how often in a row
+	run       int // how many consecutive probes have returned lastResult
 	onHold    bool
 	stopped   bool
 	probing   bool
 	resting   bool
-	target    string       // machine:port of a program, once it is known
-	request   *api.Request // what it is asked, the same each time
+	target    string       // the cached host:port of a simulated component
+	request   *api.Request // the HTTP request, reused for every probe
 	timer     sim.Timer
 }
 
@@ -75,7 +75,7 @@ func (m *proberManager) init(kl *Kubelet) {
 	m.userAgent = "kube-probe/" + kl.options.Release.MinorVersion()[1:]
 }
 
-// add makes the workers of a pod that are not there yet (AddPod).
+// add creates any missing probe workers for a pod (AddPod).
 func (m *proberManager) add(w *podWorker, pod *corev1.Pod) {
 	for i := range pod.Spec.Containers {
 		m.addContainer(w, &pod.Spec.Containers[i], false)
@@ -113,7 +113,7 @@ func (m *proberManager) worker(uid types.UID, name string, kind probeType) *prob
 	return nil
 }
 
-// stopLivenessAndStartup ends those probes of a pod that is being terminated.
+// stopLivenessAndStartup stops the liveness and startup probes of a terminating pod.
 func (m *proberManager) stopLivenessAndStartup(uid types.UID) {
 	for _, w := range append([]*probeWorker(nil), m.byPod[uid]...) {
 		if w.kind != readiness {
@@ -122,7 +122,7 @@ func (m *proberManager) stopLivenessAndStartup(uid types.UID) {
 	}
 }
 
-// remove ends all probes of a pod.
+// remove stops all of a pod's probes.
 func (m *proberManager) remove(uid types.UID) {
 	for _, w := range append([]*probeWorker(nil), m.byPod[uid]...) {
 		w.stop()
@@ -149,12 +149,13 @@ func (w *probeWorker) stop() {
 	}
 }
 
-// failed reports whether a probe's result in force says that the container, by its ID in statuses, must be restarted.
+// hasFailed reports whether the current result of a container's probe is a failure. id is the container ID from the
+// pod's status.
 func (m *proberManager) failed(id string, kind probeType) bool {
 	return m.results[kind][id] == failure
 }
 
-// started reports whether a sidecar has started, so that what comes after it may.
+// sidecarStarted reports whether a sidecar has passed its startup probe, so that the next container may start.
 func (m *proberManager) started(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) bool {
 	if m.worker(pod.UID, spec.Name, startup) == nil {
 		return true
@@ -162,8 +163,8 @@ func (m *proberManager) started(pod *corev1.Pod, spec *corev1.Container, c *cont
 	return m.results[startup][c.StatusID] == success
 }
 
-// setReadiness sets Started and Ready of all containers in a status (UpdatePodStatus). A readiness probe that has not
-// succeeded yet is asked again at once.
+// setReadiness sets Started and Ready for all containers in a status (UpdatePodStatus). A readiness probe that has not
+// succeeded yet is triggered immediately.
 func (m *proberManager) setReadiness(pod *corev1.Pod, status *corev1.PodStatus) {
 	for i := range status.ContainerStatuses {
 		m.setContainer(pod, &status.ContainerStatuses[i])
@@ -204,8 +205,8 @@ func hasReadinessProbe(pod *corev1.Pod, name string) bool {
 	return spec != nil && spec.ReadinessProbe != nil
 }
 
-// keepReady lets a container that ran before this kubelet began keep the readiness that the API shows until it was
-// probed (setReadyStateOnKubeletRestart, from v1.35).
+// keepReady preserves the readiness that the API server shows for a container that predates this kubelet, until the
+// container has been probed (setReadyStateOnKubeletRestart, from v1.35).
 func (m *proberManager) keepReady(pod *corev1.Pod, s *corev1.ContainerStatus, known, probed bool) {
 	if m.kl.options.Release.Minor < 35 || !m.beforeRestart(s) {
 		return
@@ -224,7 +225,7 @@ func (m *proberManager) keepReady(pod *corev1.Pod, s *corev1.ContainerStatus, kn
 	s.Ready = false
 }
 
-// restartGrace: 10 s (kubeletRestartGracePeriod, pkg/kubelet/prober/prober_manager.go).
+// 10s: upstream's kubeletRestartGracePeriod (pkg/kubelet/prober/prober_manager.go).
 const restartGrace = 10 * time.Second
 
 func (m *proberManager) beforeRestart(s *corev1.ContainerStatus) bool {
@@ -245,7 +246,7 @@ func (m *proberManager) containerStarted(pod *corev1.Pod, s *corev1.ContainerSta
 	return m.worker(pod.UID, s.Name, startup) == nil
 }
 
-// statusChanged wakes the workers of a pod that wait for news of its containers.
+// statusChanged wakes a pod's probe workers that are waiting for a container status change.
 func (m *proberManager) statusChanged(uid types.UID) {
 	for _, w := range m.byPod[uid] {
 		if !w.timer.Pending() && !w.probing {
@@ -256,14 +257,14 @@ func (m *proberManager) statusChanged(uid types.UID) {
 
 func (w *probeWorker) period() time.Duration {
 	if w.spec.PeriodSeconds <= 0 {
-		return 10 * time.Second // pkg/apis/core/v1/defaults.go
+		return 10 * time.Second // the API default (pkg/apis/core/v1/defaults.go)
 	}
 	return time.Duration(w.spec.PeriodSeconds) * time.Second
 }
 
 func (w *probeWorker) timeout() time.Duration {
 	if w.spec.TimeoutSeconds <= 0 {
-		return time.Second // pkg/apis/core/v1/defaults.go
+		return time.Second // the API default (pkg/apis/core/v1/defaults.go)
 	}
 	return time.Duration(w.spec.TimeoutSeconds) * time.Second
 }
@@ -275,7 +276,7 @@ func threshold(n, otherwise int32) int {
 	return int(n)
 }
 
-// schedule has the worker run at its first tick after t.
+// schedule runs the worker at its first tick after t.
 func (w *probeWorker) schedule(t sim.Time) {
 	if w.stopped {
 		return
@@ -284,7 +285,7 @@ func (w *probeWorker) schedule(t sim.Time) {
 	w.timer = w.kl.scope.AtRun(nextTick(w.base, t.Add(time.Nanosecond), w.period()), "probe", w)
 }
 
-// trigger runs the probe now, out of turn, and starts the ticker anew (manualTriggerCh).
+// trigger runs the probe immediately and restarts its ticker (manualTriggerCh).
 func (w *probeWorker) trigger() {
 	if w.stopped || w.probing || w.kl.kernel.Now() < w.base {
 		return
@@ -294,10 +295,11 @@ func (w *probeWorker) trigger() {
 	w.timer = w.kl.scope.AtRun(w.base, "probe", w)
 }
 
-// manualDelay: the probe is asked by another thread than the status that asks for it. chosen: 1 ms.
+// manualTriggerDelay is the delay before a triggered probe runs, because upstream runs it on a different goroutine than
+// the status update. An estimate; not measured.
 const manualDelay = time.Millisecond
 
-// Run is doProbe, at a tick.
+// Run handles one tick of the probe worker (doProbe).
 func (w *probeWorker) Run() {
 	kl, now := w.kl, w.kl.kernel.Now()
 	if w.stopped {
@@ -306,7 +308,7 @@ func (w *probeWorker) Run() {
 	status := kl.status.get(w.uid)
 	pod := w.pod()
 	if status == nil || pod == nil {
-		return // statusChanged wakes it
+		return // statusChanged wakes the worker later
 	}
 	if terminalPhase(status.Phase) {
 		w.stop()
@@ -320,7 +322,7 @@ func (w *probeWorker) Run() {
 		return
 	}
 	if w.container != s.ContainerID && w.adopt(s) {
-		w.timer.Stop() // the probe takes a moment, in which the status is posted
+		w.timer.Stop() // delay the probe briefly, so that the changed status is posted first
 		w.timer = kl.scope.AtRun(now.Add(manualDelay), "probe", w)
 		return
 	}
@@ -359,8 +361,8 @@ func (w *probeWorker) pod() *corev1.Pod {
 	return nil
 }
 
-// adopt takes on a new run of the container. A container that ran before this kubelet did is not ready, or not started,
-// any more until it has been probed; then adopt returns true.
+// adopt switches the worker to a new run of the container. A container that predates this kubelet loses its Ready or
+// Started state until it has been probed; adopt returns true in that case.
 func (w *probeWorker) adopt(s *corev1.ContainerStatus) (withdrawn bool) {
 	m := &w.kl.probes
 	if w.container != "" {
@@ -369,7 +371,7 @@ func (w *probeWorker) adopt(s *corev1.ContainerStatus) (withdrawn bool) {
 	w.container, w.onHold = s.ContainerID, false
 	if m.kl.options.Release.Minor >= 35 && m.beforeRestart(s) {
 		if w.initial && w.kind == startup && s.Started != nil && *s.Started {
-			m.results[w.kind][w.container] = success // what comes after a sidecar asks for it
+			m.results[w.kind][w.container] = success // the containers after a sidecar depend on this result
 		}
 		return false
 	}
@@ -382,7 +384,7 @@ func (w *probeWorker) adopt(s *corev1.ContainerStatus) (withdrawn bool) {
 	return false
 }
 
-// answered takes the outcome of a probe: thresholds, then the result in force.
+// handleResult applies the success and failure thresholds to a probe's outcome, and updates the current result.
 func (w *probeWorker) answered(pod *corev1.Pod, result probeResult, message string) {
 	if w.stopped {
 		return
@@ -410,7 +412,7 @@ func (w *probeWorker) answered(pod *corev1.Pod, result probeResult, message stri
 	}
 }
 
-// set puts a result in force and tells the sync loop when it is a new one.
+// setResult stores the probe's current result and notifies the sync loop if it changed.
 func (w *probeWorker) set(result probeResult) {
 	m := &w.kl.probes
 	if old, ok := m.results[w.kind][w.container]; ok && old == result {
@@ -430,7 +432,7 @@ func (w *probeWorker) set(result probeResult) {
 		kl.status.containerReady(pod, w.container, result == success)
 	case w.kind == startup:
 		kl.status.containerStarted(pod, w.container, result == success)
-		if !kl.options.Release.StartupProbeSyncsPod { // the next regular sync finds it, in 60 to 90 s
+		if !kl.options.Release.StartupProbeSyncsPod { // the next periodic sync picks up the result, within 60 to 90 seconds
 			pw.dirty = true
 			pw.rouse()
 			return

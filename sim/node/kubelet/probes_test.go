@@ -21,7 +21,7 @@ func httpProbe(period, failures int32) *corev1.Probe {
 		ProbeHandler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: "/healthz", Port: intstr.FromInt32(8080)}}}
 }
 
-// times returns when the kubelet recorded a reason about a pod, in seconds since t.
+// eventTimes returns when the kubelet recorded events with the given reason about an object, in seconds after since.
 func (b *bench) times(object, reason string, since sim.Time) []float64 {
 	var list []float64
 	for _, e := range b.kernel.Trace().Events() {
@@ -32,8 +32,8 @@ func (b *bench) times(object, reason string, since sim.Time) []float64 {
 	return list
 }
 
-// Recorded in truth/kubelet 10: default probes, failing from 31.2 s: failures at 40.4, 50.4, 60.4, then Killing, and
-// the restart right at the exit.
+// Recorded in truth/kubelet 10: with default probe settings and a server that fails from 31.2s, probes fail at 40.4s,
+// 50.4s and 60.4s. The container is then killed, and restarts as soon as it exits.
 func TestLivenessProbeThatFailsThreeTimesRestartsTheContainer(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(15 * time.Second)
@@ -56,7 +56,7 @@ func TestLivenessProbeThatFailsThreeTimesRestartsTheContainer(t *testing.T) {
 	assert.Equal(t, int32(1), b.pod("live").Status.ContainerStatuses[0].RestartCount)
 }
 
-// Recorded in truth/kubelet 10 (liveign, http): the back-off counts from the end of the container before.
+// Recorded in truth/kubelet 10 (liveign, http): the backoff is measured from the previous container's exit.
 func TestBackOffOfALivenessKillCountsFromTheContainerBefore(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(15 * time.Second)
@@ -101,14 +101,14 @@ func TestStartupProbeHoldsTheOthersBack(t *testing.T) {
 	assert.Regexp(t, `^35\.3\d `+runs, life[len(life)-1])
 }
 
-// probed is what a container runs that answers health checks itself.
+// probedProgram is a simulated component that serves its own health endpoint.
 type probed struct {
 	process *hardware.Process
 	healthy bool
-	asked   func() (healthy bool) // decides instead, if there is one
+	asked   func() (healthy bool) // if set, decides the result of each health check
 }
 
-// podOf starts the kubelet, whose containers all run the program, and returns a pod for it to run.
+// podOf starts a kubelet whose containers all run p, and returns a pod to run on it.
 func (b *bench) podOf(p *probed) *corev1.Pod {
 	main := func(process *hardware.Process, _ []string) {
 		p.process = process
@@ -132,13 +132,13 @@ func (b *bench) podOf(p *probed) *corev1.Pod {
 	return pod
 }
 
-// fails has the program answer 500 from now on.
+// startFailing makes the program respond with HTTP 500 from now on.
 func (p *probed) fails() {
 	p.healthy = false
 	p.process.Stir()
 }
 
-// A component is asked over the machine's network; an answer of 500 counts as failure.
+// A simulated component is probed over the machine's network, and HTTP 500 counts as a failure.
 func TestProgramsAreProbedForReal(t *testing.T) {
 	b := newBench(t, 1)
 	p := &probed{healthy: true}
@@ -160,11 +160,11 @@ func TestProgramsAreProbedForReal(t *testing.T) {
 	assert.NotEmpty(t, b.times("pod/default/program", "Started", at))
 }
 
-// Thresholds count answers of one kind in a row: one of the other kind begins anew.
+// Probe thresholds count consecutive results; a different result resets the count.
 func TestThresholdsOfProbesCountAnswersInARow(t *testing.T) {
 	b := newBench(t, 1)
 	const answers = "++-+++" + "--+---" + "+++"
-	var ready strings.Builder // what the API says whenever the program is asked
+	var ready strings.Builder // the readiness that the API shows at the time of each probe
 	p := &probed{}
 	p.asked = func() bool {
 		n := ready.Len()
@@ -182,12 +182,13 @@ func TestThresholdsOfProbesCountAnswersInARow(t *testing.T) {
 	b.put(pod)
 	for ready.Len() < len(answers)+1 {
 		b.run(5 * time.Second)
-		p.process.Stir() // or a program that is well is not asked any more
+		p.process.Stir() // otherwise, probes of a healthy program are skipped
 	}
 	assert.Equal(t, "------"+"++++++"+"+--"+"+", ready.String(), "the API hears of a change after the next answer")
 }
 
-// Probes that are left out while a program is well keep their rhythm: its end is noticed as if they had all been made.
+// Probes that are skipped while a program is healthy keep their phase, so a failure is detected at the same time as if
+// they had all run.
 func TestProbesThatAreLeftOutKeepTheirRhythm(t *testing.T) {
 	unreadyAfter := func(at time.Duration, stirred bool) (after float64, steps uint64) {
 		b := newBench(t, 1)
@@ -217,7 +218,7 @@ func TestProbesThatAreLeftOutKeepTheirRhythm(t *testing.T) {
 	}
 }
 
-// What cannot change is not asked: an hour of a pod with three probes costs a few events.
+// Probes whose result cannot change are skipped, so an hour of a probed pod costs only a few events.
 func TestProbesOfAHealthyServerCostNothing(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(15 * time.Second)

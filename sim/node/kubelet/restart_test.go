@@ -12,7 +12,7 @@ import (
 	"ksim/sim"
 )
 
-// changes counts writes of a pod's object since t.
+// podWriteCount returns the number of writes to a pod's object after since.
 func (b *bench) changes(name string, since sim.Time) int {
 	n := 0
 	for _, w := range b.server.writes {
@@ -29,8 +29,8 @@ func withReadiness(pod *corev1.Pod) *corev1.Pod {
 	return pod
 }
 
-// Recorded in truth/kubelet 05a: lease 0.4 s after the start of the new process, pods seen at 1.4, crashed containers
-// restarted at 1.7; nothing flaps.
+// Recorded in truth/kubelet 05a: a restarted kubelet renews its Lease after 0.4s, sees its pods after 1.4s, and
+// restarts crashed containers after 1.7s. No status flaps.
 func TestRestartedKubeletFindsItsContainers(t *testing.T) {
 	b := startOutage(t, 1)
 	b.put(testPod("crash", "", "runs=40s exits=1"))
@@ -48,7 +48,8 @@ func TestRestartedKubeletFindsItsContainers(t *testing.T) {
 	assert.Zero(t, b.pod("a").Status.ContainerStatuses[0].RestartCount)
 }
 
-// The request to stop a container ends with the kubelet that made it: the next one gives the whole grace period again.
+// A stop request is canceled when the kubelet that sent it exits, so the next kubelet grants the full grace period
+// again.
 func TestRestartedKubeletBeginsTheGracePeriodAnew(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(5 * time.Second)
@@ -65,7 +66,7 @@ func TestRestartedKubeletBeginsTheGracePeriodAnew(t *testing.T) {
 	assert.InDelta(t, 31.3, ends[0], 0.5)
 }
 
-// Recorded in truth/kubelet 05c: without the API only static pods are looked at.
+// Recorded in truth/kubelet 05c: without the API server, a restarted kubelet manages only static pods.
 func TestRestartedKubeletWithoutTheAPILooksAfterStaticPodsOnly(t *testing.T) {
 	b := startOutage(t, 1)
 	require.NoError(t, b.machine.Disk().WriteFileSync(manifestFile, []byte(staticManifest)))
@@ -88,7 +89,8 @@ func TestRestartedKubeletWithoutTheAPILooksAfterStaticPodsOnly(t *testing.T) {
 	assert.Positive(t, b.pod("crash").Status.ContainerStatuses[0].RestartCount)
 }
 
-// Recorded in truth/kubelet 06b: the same pods in new sandboxes, restartCount + 1, no back-off; Never: Failed.
+// Recorded in truth/kubelet 06b: after a reboot, the same pods run in new sandboxes with restartCount increased by one
+// and no backoff. Pods with restartPolicy Never fail.
 func TestRebootRunsTheSamePodsAgain(t *testing.T) {
 	b := startOutage(t, 1)
 	never := testPod("never", "", "")

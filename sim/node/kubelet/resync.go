@@ -7,31 +7,31 @@ import (
 	"ksim/sim"
 )
 
-// resyncs are the workers whose next sync, once a minute or so, would find nothing to do but to wait for the next: they
-// need no event each. What their ticks would have done, a draw for the next, is caught up on before anybody else draws
-// and when one of them has something to do after all.
+// resyncQueue parks the workers whose periodic syncs, about once a minute, would find nothing to do, so that they need
+// no kernel events. Each skipped sync would have drawn a random delay. These draws are replayed before anyone else uses
+// the random stream, and when a parked worker gets work.
 type resyncs struct {
 	kl      *Kubelet
-	random  *sim.Stream // the kubelet's
-	entries []resync    // in any order: some dozens
-	next    sim.Time    // nothing is due before that
+	random  *sim.Stream // the kubelet's random stream
+	entries []resync    // unordered; there are only a few dozen entries
+	next    sim.Time    // no entry is due before this time
 	serial  uint64
 }
 
-// resync is a worker's place in the work queue. Ties go by order of entry, as the kernel's.
+// resyncEntry is a worker's place in the resync queue. Ties are broken by insertion order, as in the kernel.
 type resync struct {
 	due    sim.Time
 	serial uint64
 	worker *podWorker
 }
 
-// rand returns the kubelet's stream of randomness, when all that draws from it earlier has done so.
+// rand returns the kubelet's random stream, after replaying the draws of all skipped resyncs that are due.
 func (kl *Kubelet) rand() *sim.Stream {
 	kl.resyncs.catchUp(resync{due: kl.kernel.Now(), serial: ^uint64(0)})
 	return kl.random
 }
 
-// add takes a worker in whose sync is due then; the worker is not in it.
+// add parks a worker whose next sync is due at the given time. The worker must not already be in the queue.
 func (r *resyncs) add(w *podWorker, due sim.Time) {
 	r.serial++
 	if len(r.entries) == 0 || due < r.next {
@@ -41,7 +41,7 @@ func (r *resyncs) add(w *podWorker, due sim.Time) {
 	w.waits = true
 }
 
-// remove takes a worker out, whose ticks have been caught up on; it returns when its sync is due.
+// remove takes a worker out of the queue and returns when its next sync is due. The queue must already be caught up.
 func (r *resyncs) remove(w *podWorker) sim.Time {
 	i := slices.IndexFunc(r.entries, func(e resync) bool { return e.worker == w })
 	due := r.entries[i].due
@@ -52,7 +52,7 @@ func (r *resyncs) remove(w *podWorker) sim.Time {
 	return due
 }
 
-// catchUp has the ticks before that one happen.
+// catchUp replays all skipped resyncs that are ordered before the given entry.
 func (r *resyncs) catchUp(before resync) {
 	for len(r.entries) > 0 && r.next <= before.due {
 		first := &r.entries[0]
@@ -74,8 +74,8 @@ func (a *resync) before(b *resync) bool {
 	return a.due < b.due || a.due == b.due && a.serial < b.serial
 }
 
-// tickAfter is the first tick of the sync loop after d from t. Pods that no source has any more are not in the loop's
-// queue: housekeeping looks after them.
+// tickAfter returns the first sync loop tick at least d after t. Pods that no source has any more are handled by
+// housekeeping, so its ticks are used instead.
 func (w *podWorker) tickAfter(t sim.Time, d time.Duration) sim.Time {
 	period := syncTickerPeriod
 	if w.wanted() == nil {
@@ -89,7 +89,7 @@ func (w *podWorker) idle() bool {
 	return !w.dirty && !w.static && w.synced && !w.terminating && w.pending == nil && !w.follows
 }
 
-// enqueue has the worker sync at the first tick of the sync loop after d.
+// enqueue schedules a sync for the first sync loop tick after delay d.
 func (w *podWorker) enqueue(d time.Duration) {
 	w.unqueue()
 	due := w.tickAfter(w.kl.kernel.Now(), d)
@@ -100,17 +100,17 @@ func (w *podWorker) enqueue(d time.Duration) {
 	w.timer = w.kl.scope.AtRun(due, "pod sync", w)
 }
 
-// unqueue takes the worker out of the work queue.
+// unqueue removes the worker from the work queue.
 func (w *podWorker) unqueue() {
 	w.rouse()
 	w.timer.Stop()
 }
 
-// rouse has the worker's next sync happen: there is something to find.
+// wake moves a parked worker out of the resync queue, so that its next sync really runs.
 func (w *podWorker) rouse() {
 	if !w.waits {
 		return
 	}
-	w.kl.rand() // for its ticks so far
+	w.kl.rand() // replay the skipped resyncs first
 	w.timer = w.kl.scope.AtRun(w.kl.resyncs.remove(w), "pod sync", w)
 }

@@ -10,26 +10,26 @@ import (
 	"ksim/sim"
 )
 
-// Models how the kubelet handles a container runtime that does not answer (pkg/kubelet/runtime.go, kubelet.go
-// updateRuntimeUp and syncLoop, pleg/generic.go Healthy, v1.36): asked each 5 s, it counts as down 30 s after its last
-// answer; from then on the sync loop stands still. The questions are computed. Leaves out: a runtime that answers that
-// it, or its network, is not ready.
+// Models how the kubelet handles an unresponsive container runtime (pkg/kubelet/runtime.go, kubelet.go updateRuntimeUp
+// and syncLoop, pleg/generic.go Healthy, v1.36): the runtime is checked every 5 seconds and counts as down 30 seconds
+// after its last response, at which point the sync loop pauses. The results of the checks are computed on demand.
+// Leaves out: a runtime that responds but reports that it or its network is not ready.
 
 const (
-	runtimeUpPeriod    = 5 * time.Second  // updateRuntimeUp
+	runtimeUpPeriod    = 5 * time.Second  // the period of upstream's updateRuntimeUp
 	runtimeDownAfter   = 30 * time.Second // maxWaitForContainerRuntime (pkg/kubelet/kubelet.go)
 	plegUnhealthyAfter = 3 * time.Minute  // genericPlegRelistThreshold (pkg/kubelet/kubelet.go)
 	loopPauseFirst     = 100 * time.Millisecond
-	loopPauseLast      = 5 * time.Second // syncLoop
+	loopPauseLast      = 5 * time.Second // the maximum backoff in upstream's syncLoop
 )
 
-// runtimeHealth is what the kubelet knows of its runtime (runtimeState).
+// runtimeHealth is the kubelet's view of the runtime's health (runtimeState).
 type runtimeHealth struct {
 	kl       *Kubelet
-	synced   sim.Time // last answer to updateRuntimeUp
-	relisted sim.Time // last answer to PLEG
-	silent   bool     // when last looked at
-	loopFrom sim.Time // when the sync loop went on, or will
+	synced   sim.Time // when the runtime last responded to updateRuntimeUp
+	relisted sim.Time // when the runtime last responded to a PLEG relist
+	silent   bool     // the runtime was down at the last refresh
+	loopFrom sim.Time // when the paused sync loop resumed, or will resume
 }
 
 func (h *runtimeHealth) start(kl *Kubelet) {
@@ -38,7 +38,7 @@ func (h *runtimeHealth) start(kl *Kubelet) {
 	h.relisted = kl.loop
 }
 
-// look catches up on the questions since the last look.
+// refresh computes the results of the periodic health checks since its last call.
 func (h *runtimeHealth) look() {
 	up, since := h.kl.runtime.Up()
 	before, gap := h.synced, h.silent || since > h.synced
@@ -50,8 +50,8 @@ func (h *runtimeHealth) look() {
 	}
 }
 
-// loopAfter returns when the sync loop, which stands still since then, finds the runtime up: it looks after pauses that
-// double.
+// loopResumeTime returns when a sync loop that paused at pausedAt notices that the runtime is up again. The loop checks
+// with exponential backoff.
 func (h *runtimeHealth) loopAfter(stands sim.Time) sim.Time {
 	for pause := loopPauseFirst; stands < h.synced; pause = min(2*pause, loopPauseLast) {
 		stands = stands.Add(pause)
@@ -59,7 +59,7 @@ func (h *runtimeHealth) loopAfter(stands sim.Time) sim.Time {
 	return stands
 }
 
-// answered returns when a question that is asked periodically was answered last.
+// lastResponse returns when the runtime last responded to a check with the given period.
 func (h *runtimeHealth) answered(known sim.Time, period time.Duration, up bool, since sim.Time) sim.Time {
 	if !up {
 		return max(known, lastTick(h.kl.loop, since, period))
@@ -70,7 +70,8 @@ func (h *runtimeHealth) answered(known sim.Time, period time.Duration, up bool, 
 	return known
 }
 
-// problems are the reasons why the node is not ready, as runtimeErrors words them.
+// runtimeErrors returns the runtime problems that make the node not ready, worded as in the upstream method of the same
+// name.
 func (h *runtimeHealth) problems() []string {
 	h.look()
 	var list []string
@@ -88,7 +89,7 @@ func (h *runtimeHealth) problems() []string {
 	return list
 }
 
-// aggregate words several errors as one (apimachinery util/errors Aggregate).
+// aggregate joins several error messages into one (apimachinery util/errors Aggregate).
 func aggregate(problems []string) string {
 	if len(problems) > 1 {
 		return "[" + strings.Join(problems, ", ") + "]"
@@ -96,10 +97,10 @@ func aggregate(problems []string) string {
 	return strings.Join(problems, "")
 }
 
-// runtimeSocket is where containerd listens; on no other does a runtime.
+// runtimeSocket is containerd's socket. No runtime listens on any other path.
 const runtimeSocket = "/run/containerd/containerd.sock"
 
-// checkEndpoints finds an endpoint where no runtime can be.
+// checkEndpoints returns an error if no runtime can listen at the configured runtime or image endpoint.
 func (c *config) checkEndpoints() error {
 	if err := checkEndpoint("runtime", c.runtimeEndpoint); err != nil || c.imageEndpoint == "" {
 		return err
@@ -107,10 +108,11 @@ func (c *config) checkEndpoints() error {
 	return checkEndpoint("image", c.imageEndpoint)
 }
 
-// checkEndpoint is GetAddressAndDialer, and a dial (cri-client pkg/util/util_unix.go, v0.36).
+// checkEndpoint parses an endpoint and simulates dialing it (GetAddressAndDialer in cri-client pkg/util/util_unix.go,
+// v0.36).
 func checkEndpoint(service, endpoint string) error {
 	u, err := url.Parse(endpoint)
-	if err != nil || u.Scheme == "" { // a path alone is deprecated
+	if err != nil || u.Scheme == "" { // a bare path is deprecated but accepted
 		u, err = url.Parse("unix://" + endpoint)
 	}
 	switch {
@@ -120,7 +122,7 @@ func checkEndpoint(service, endpoint string) error {
 		return errors.New("only support unix socket endpoint")
 	case u.Scheme != "unix":
 		return fmt.Errorf("protocol %q not supported", u.Scheme)
-	case strings.TrimPrefix(u.Path, "/var") == runtimeSocket: // /var/run is a link to /run
+	case strings.TrimPrefix(u.Path, "/var") == runtimeSocket: // /var/run is a symlink to /run
 		return nil
 	}
 	return invalidEndpoint(service, endpoint, fmt.Errorf("rpc error: code = Unavailable desc = connection error: "+

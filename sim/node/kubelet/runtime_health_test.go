@@ -22,7 +22,8 @@ func (b *bench) process(name string) *hardware.Process {
 	return nil
 }
 
-// readiness returns when the Node's Ready became what, in seconds since t, and the messages.
+// readyTransitions returns the times, in seconds after since, and the messages of the changes to the Node's Ready
+// condition.
 func (b *bench) readiness(since sim.Time) (at []float64, messages []string) {
 	last := corev1.ConditionTrue
 	for _, w := range b.server.writes {
@@ -40,8 +41,8 @@ func (b *bench) readiness(since sim.Time) (at []float64, messages []string) {
 	return at, messages
 }
 
-// A runtime counts as down 30 s after its last answer, which the next status tells; and as up again when the next
-// question, each 5 s, was answered. Containers run on.
+// The runtime counts as down 30s after its last response, which the next status update reports. It counts as up again
+// once it answers one of the checks that run every 5s. Containers keep running throughout.
 func TestNodeIsNotReadyHalfAMinuteAfterItsRuntimeDied(t *testing.T) {
 	for seed := range uint64(8) {
 		b := startOutage(t, seed)
@@ -65,7 +66,8 @@ func TestNodeIsNotReadyHalfAMinuteAfterItsRuntimeDied(t *testing.T) {
 	}
 }
 
-// A runtime that hangs holds up the node's status as well: for two minutes nothing shows, and the lease goes on.
+// A hanging runtime also blocks Node status updates, so nothing is reported for two minutes while Lease renewals
+// continue.
 func TestStoppedRuntimeShowsAfterTwoMinutesOnly(t *testing.T) {
 	b := startOutage(t, 1)
 	runtime := b.process("containerd")

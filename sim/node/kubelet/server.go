@@ -16,11 +16,11 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models the kubelet's own server (pkg/kubelet/server/server.go, v1.36): its health, the logs of containers,
-// commands in them, and forwarded ports. ksim's own kubectl asks for a log that it follows part by part; real clients
-// get streams (streams.go). Leaves out: authorization, stats, pods.
+// Models the kubelet's HTTP server (pkg/kubelet/server/server.go, v1.36): health checks, container logs, exec and port
+// forwarding. ksim's built-in kubectl follows a log by polling for chunks, whereas real clients get streams
+// (streams.go). Leaves out: authorization, and the stats and pods endpoints.
 
-// Statuses of HTTP answers.
+// HTTP status codes.
 const (
 	statusOK             = 200
 	statusBadRequest     = 400
@@ -29,7 +29,8 @@ const (
 	statusNotImplemented = 501
 )
 
-// serve opens the server's port. Its errors are no reason to end: another kubelet has it, and ends soon.
+// serve opens the kubelet's port. An error is not fatal: it means that a previous kubelet still holds the port and is
+// about to exit.
 func (kl *Kubelet) serve() {
 	_, _ = kl.process.Serve(kubeletPort, func(call *hardware.Call) {
 		r, ok := call.Request.(*api.Request)
@@ -63,10 +64,10 @@ func (kl *Kubelet) serve() {
 	})
 }
 
-// serveHealth opens the port that kubeadm asks for the kubelet's health: --healthz-port's default, at localhost alone.
+// serveHealth opens the health endpoint that kubeadm checks: the default --healthz-port, on localhost only.
 func (kl *Kubelet) serveHealth() {
 	const healthPort = 10248
-	_, _ = kl.process.Serve(healthPort, func(call *hardware.Call) { // nor is this error a reason to end
+	_, _ = kl.process.Serve(healthPort, func(call *hardware.Call) { // as in serve, an error is not fatal
 		answer := &api.Response{Status: statusOK, Body: "ok"}
 		if r, ok := call.Request.(hardware.HTTPGet); !ok || !strings.HasPrefix(r.HTTPPath(), "/healthz") {
 			answer = &api.Response{Status: statusNotFound, Body: "404 page not found\n"}
@@ -75,7 +76,7 @@ func (kl *Kubelet) serveHealth() {
 	})
 }
 
-// logs answers with the log of a container: namespace, pod, name.
+// logs responds with a container's log. target holds the namespace, pod name and container name.
 func (kl *Kubelet) logs(call *hardware.Call, of []string, options url.Values) {
 	run, err := kl.findRun(of, options.Get("previous") == "true")
 	if err != nil {
@@ -89,24 +90,24 @@ func (kl *Kubelet) logs(call *hardware.Call, of []string, options url.Values) {
 	kl.process.Go("log", func(p *sim.Proc) { kl.follow(p, call, run, options) })
 }
 
-// follow answers with what a log has since the part before, as soon as there is something.
+// followLog responds with the log lines added since the previous chunk, as soon as there are any.
 func (kl *Kubelet) follow(p *sim.Proc, call *hardware.Call, run *containerd.Container, options url.Values) {
-	const within = 30 * time.Second // an answer without a text: there are connections that end where nothing comes
+	const within = 30 * time.Second // respond with an empty chunk after this long, because some connections time out when idle
 	part := containerd.LogPart{Run: run.ID, Ended: true}
-	if before := options.Get("run"); before == "" || before == run.ID { // else that one is gone, and another in its place
+	if before := options.Get("run"); before == "" || before == run.ID { // otherwise, the followed run has been replaced and its log has ended
 		if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
 			run.Await(p, seen, within)
 		}
 		part.Text, part.Seen = logText(run, options, kl.machine.Clock().Now()), len(run.Logged())
 		part.Ended = run.State != containerd.Running
 	}
-	text, _ := json.Marshal(part) // it has only texts and numbers
+	text, _ := json.Marshal(part) // marshaling strings and numbers cannot fail
 	call.Reply(&api.Response{Status: statusOK, Body: string(text)})
 }
 
-// findRun finds the newest run of a container, or the one before it (validateContainerLogStatus).
+// findRun returns the newest run of a container or, if previous is set, the one before it (validateContainerLogStatus).
 func (kl *Kubelet) findRun(of []string, previous bool) (*containerd.Container, error) {
-	var runs []*containerd.Container // newest first
+	var runs []*containerd.Container // the container's runs, newest first
 	for _, c := range kl.runtime.All() {
 		if c.Namespace == of[0] && c.Pod == of[1] && c.Name == of[2] {
 			runs = append(runs, c)
@@ -123,7 +124,7 @@ func (kl *Kubelet) findRun(of []string, previous bool) (*containerd.Container, e
 	return runs[0], nil
 }
 
-// waitingFor is why a container has not begun.
+// waitingMessage returns why a container has not started yet.
 func (kl *Kubelet) waitingFor(of []string) string {
 	for _, pod := range kl.pods.List() {
 		if pod.Namespace != of[0] || pod.Name != of[1] {
@@ -143,7 +144,7 @@ func (kl *Kubelet) waitingFor(of []string) string {
 	return "ContainerCreating"
 }
 
-// logText is what of a log is asked for (pkg/kubelet/kuberuntime/logs).
+// logText returns the part of a container's log that the request options select (pkg/kubelet/kuberuntime/logs).
 func logText(run *containerd.Container, options url.Values, now time.Time) string {
 	lines := run.Logged()
 	if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
@@ -179,7 +180,8 @@ func logText(run *containerd.Container, options url.Values, now time.Time) strin
 	return text
 }
 
-// findRunning returns the container for exec or attach, or answers that it does not run.
+// findRunning returns the container for an exec or attach request. If it is not running, findRunning sends an error
+// response and returns nil.
 func (kl *Kubelet) findRunning(call *hardware.Call, action string, of []string) *containerd.Container {
 	run, err := kl.findRun(of, false)
 	if err == nil && run.State == containerd.Running {
@@ -193,7 +195,7 @@ func (kl *Kubelet) findRunning(call *hardware.Call, action string, of []string) 
 	return nil
 }
 
-// attach gives a container what there is to read.
+// attach writes the request's input to the container's stdin.
 func (kl *Kubelet) attach(call *hardware.Call, of []string, options url.Values) {
 	run := kl.findRunning(call, "attach", of)
 	if run == nil {
@@ -206,11 +208,11 @@ func (kl *Kubelet) attach(call *hardware.Call, of []string, options url.Values) 
 	call.Reply(&api.Response{Status: statusOK})
 }
 
-// cannotExec begins the error for a command that runc cannot start.
+// execFailedPrefix is the start of the error message for a command that runc cannot start.
 const cannotExec = "Internal error occurred: error executing command in container: failed to exec in container: " +
 	"failed to start exec: OCI runtime exec failed: exec failed: unable to start container process: "
 
-// exec runs a command in a container, and answers when it has ended.
+// exec runs a command in a container and responds when it has exited.
 func (kl *Kubelet) exec(call *hardware.Call, of, command []string, stdin string) {
 	run := kl.findRunning(call, "exec", of)
 	if run == nil {
@@ -222,13 +224,13 @@ func (kl *Kubelet) exec(call *hardware.Call, of, command []string, stdin string)
 	}
 	kl.process.Go("exec", func(p *sim.Proc) {
 		e, _ := run.Exec(p, command, stdin, sim.Forever)
-		text, _ := json.Marshal(e) // it has only texts and a number
+		text, _ := json.Marshal(e) // marshaling strings and numbers cannot fail
 		call.Reply(&api.Response{Status: statusOK, Body: string(text)})
 	})
 }
 
-// portForward answers with the ID of a pod's sandbox, or with what a port of that sandbox answers to a GET
-// (containerd's internal/cri/server/sandbox_portforward_linux.go, v2.1).
+// portForward responds with the ID of a pod's sandbox or, if the request names a sandbox, with the response to a GET on
+// one of its ports (containerd's internal/cri/server/sandbox_portforward_linux.go, v2.1).
 func (kl *Kubelet) portForward(call *hardware.Call, of []string, options url.Values) {
 	id := options.Get("sandbox")
 	sandbox, err := kl.findSandbox(of, id)
@@ -243,13 +245,13 @@ func (kl *Kubelet) portForward(call *hardware.Call, of []string, options url.Val
 				call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
 				return
 			}
-			text, _ := json.Marshal(page) // it has only texts and a number
+			text, _ := json.Marshal(page) // marshaling strings and numbers cannot fail
 			call.Reply(&api.Response{Status: statusOK, Body: string(text)})
 		})
 	}
 }
 
-// findSandbox returns the ready sandbox of a pod; id is "" if any will do.
+// findSandbox returns a pod's ready sandbox with the given ID, or any ready one if id is "".
 func (kl *Kubelet) findSandbox(of []string, id string) (*containerd.Sandbox, error) {
 	for _, s := range kl.runtime.Sandboxes() {
 		if s.Ready && s.Namespace == of[0] && s.Name == of[1] && (id == "" || s.ID == id) {
@@ -259,7 +261,7 @@ func (kl *Kubelet) findSandbox(of []string, id string) (*containerd.Sandbox, err
 	return nil, containerd.ErrNoSandbox(id)
 }
 
-// getPage sends a GET to a port of a sandbox.
+// getPage sends a GET request to a port of a sandbox.
 func (kl *Kubelet) getPage(sandbox *containerd.Sandbox, port, path string, done func(*containerd.Page, error)) {
 	transport := hardware.NewTransport(kl.process, hardware.TransportConfig{})
 	request := &api.Request{Verb: api.Get, Path: path, User: "system:anonymous"}
@@ -277,7 +279,7 @@ func (kl *Kubelet) getPage(sandbox *containerd.Sandbox, port, path string, done 
 	})
 }
 
-// errNotForwarded is containerd's error for a port of a sandbox that it cannot connect to.
+// errNotForwarded returns containerd's error for a sandbox port that it cannot connect to.
 func errNotForwarded(sandbox *containerd.Sandbox, port string, err error) error {
 	return fmt.Errorf("failed to execute portforward in network namespace: failed to connect to localhost:%s inside "+
 		"namespace %q, IPv4: %s", port, sandbox.ID, strings.Replace(fmt.Sprint(err), "tcp "+sandbox.IP, "tcp4 127.0.0.1", 1))

@@ -17,7 +17,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// testServer is an API server reduced to what a kubelet asks, behind the simulated network.
+// testServer is a minimal API server on the simulated network that supports only the requests that a kubelet makes.
 type testServer struct {
 	kernel   *sim.Kernel
 	process  *hardware.Process
@@ -40,7 +40,7 @@ type testChange struct {
 	old      api.Object
 }
 
-// testWrite is a request that changed something.
+// testWrite records a request that modified an object.
 type testWrite struct {
 	at      sim.Time
 	request *api.Request
@@ -130,7 +130,8 @@ func (s *testServer) remove(c *hardware.Call, r *api.Request, old api.Object) {
 	c.Reply(&api.Response{Object: old})
 }
 
-// delete deletes an object as the API does, pods gracefully; nil: by the pod's own grace period.
+// delete deletes an object like the API server, which deletes pods gracefully. If grace is nil, the pod's own grace
+// period applies.
 func (s *testServer) delete(old api.Object, grace *int64, r *api.Request) {
 	pod, ok := old.(*corev1.Pod)
 	if !ok {
@@ -169,7 +170,7 @@ func (s *testServer) gone(old api.Object, r *api.Request) {
 	s.writes = append(s.writes, s.written(r, nil))
 }
 
-// put stores an object and tells the watches.
+// put stores an object and notifies the watches.
 func (s *testServer) put(obj api.Object, r *api.Request) api.Object {
 	res := api.ResourceOf(obj)
 	obj = obj.DeepCopyObject().(api.Object)
@@ -193,7 +194,7 @@ func (s *testServer) put(obj api.Object, r *api.Request) api.Object {
 	return obj
 }
 
-// written is a write with a copy of its request, whose memory the kubelet uses again.
+// newWrite returns a testWrite with a copy of the request, because the kubelet reuses the original's memory.
 func (s *testServer) written(r *api.Request, obj api.Object) testWrite {
 	w := testWrite{at: s.kernel.Now(), object: obj}
 	if r != nil {
@@ -207,7 +208,7 @@ func (s *testServer) now() metav1.Time { return metav1.NewTime(s.kernel.Wall(s.k
 
 func (s *testServer) list(r *api.Request) []api.Object {
 	var items []api.Object
-	for _, obj := range s.of(r.Resource) { // any order: sorted below
+	for _, obj := range s.of(r.Resource) { // any order: the items are sorted below
 		if selects(r, obj) {
 			items = append(items, obj)
 		}

@@ -8,10 +8,10 @@ import (
 	"ksim/sim"
 )
 
-// Models graceful node shutdown (pkg/kubelet/nodeshutdown, v1.36) where shutdownGracePeriod is set: the node becomes
-// not ready, pods are ended, critical ones last. Leaves out: shutdown by pod priority.
+// Models graceful node shutdown (pkg/kubelet/nodeshutdown, v1.36) when shutdownGracePeriod is set: the node becomes
+// NotReady and its pods are terminated, critical pods last. Leaves out: shutdown ordered by pod priority.
 
-// nodeShutdown is what a clean shutdown of the machine does to its pods.
+// nodeShutdown terminates the pods during a clean shutdown of the machine.
 type nodeShutdown struct {
 	kl     *Kubelet
 	active bool
@@ -19,11 +19,11 @@ type nodeShutdown struct {
 
 func (s *nodeShutdown) init(kl *Kubelet) { s.kl = kl }
 
-// ShutdownGracePeriod is how long a clean shutdown of the machine is held up for pods; 0: not at all.
+// ShutdownGracePeriod returns how long a clean shutdown of the machine is delayed to terminate pods. 0 means no delay.
 func (kl *Kubelet) ShutdownGracePeriod() time.Duration { return kl.config.shutdownGrace }
 
-// Shutdown ends all pods because the machine shuts down; done is called when they have ended or the time is up.
-// Without a configured grace period it is called at once.
+// Shutdown terminates all pods because the machine is shutting down. It calls done when they have exited or the grace
+// period has expired, or immediately if no grace period is configured.
 func (kl *Kubelet) Shutdown(done func()) {
 	s := &kl.shutdown
 	if kl.config.shutdownGrace == 0 || !kl.options.Release.GracefulNodeShutdown || s.active || !kl.running {
@@ -39,7 +39,8 @@ func (kl *Kubelet) Shutdown(done func()) {
 	})
 }
 
-// end ends the pods of one group side by side and waits for them, at most as long as the group may take (killPods).
+// killPods concurrently terminates either the critical or the other pods, and waits for them for at most gracePeriod,
+// like the upstream method of the same name.
 func (s *nodeShutdown) end(p *sim.Proc, critical bool, within time.Duration) {
 	reason, message := "Terminated", "Pod was terminated in response to imminent node shutdown."
 	if s.kl.options.Release.Minor < 22 {
@@ -68,10 +69,11 @@ func (s *nodeShutdown) end(p *sim.Proc, critical bool, within time.Duration) {
 	}
 }
 
-// systemCritical is the priority from which on a pod is critical (scheduling.SystemCriticalPriority).
+// systemCriticalPriority is the lowest priority of a critical pod (scheduling.SystemCriticalPriority).
 const systemCritical = 2_000_000_000
 
-// isCritical: mirror and static pods, and those of a system priority (kubetypes.IsCriticalPod).
+// isCritical reports whether a pod is a static pod, a mirror pod or has system-critical priority
+// (kubetypes.IsCriticalPod).
 func isCritical(pod *corev1.Pod) bool {
 	return isStatic(pod) || isMirror(pod) || priorityOf(pod) >= systemCritical
 }

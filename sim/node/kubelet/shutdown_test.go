@@ -9,7 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// A pod that takes its leave with 0 has Succeeded, from v1.27 on, and lost the reason; all are told as disrupted.
+// From v1.27 on, a pod that exits with 0 during shutdown is Succeeded and has no reason. All pods get the
+// DisruptionTarget condition.
 func TestConfiguredShutdownEndsPodsBeforeTheMachine(t *testing.T) {
 	b := newBench(t, 1)
 	b.args = append(b.args, "--config=/var/lib/kubelet/config.yaml")

@@ -16,15 +16,16 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models which ConfigMaps and Secrets must exist before a container starts (pkg/kubelet/kubelet_pods.go
-// makeEnvironmentVariables, pkg/volume/configmap, secret and projected, v1.36): the objects, and the keys that the pod
-// refers to. Leaves out: the kubelet's watches of these objects, which it reads
-// again instead, and the certificate of the cluster, which is always there.
+// Models the ConfigMaps and Secrets that must exist before a container starts (pkg/kubelet/kubelet_pods.go
+// makeEnvironmentVariables, pkg/volume/configmap, secret and projected, v1.36): both the objects and the keys that the
+// pod refers to. Leaves out: the kubelet's watches on these objects, which are read again instead, and the cluster's CA
+// certificate, which is assumed to exist.
 
-// rootCA is the ConfigMap with the certificate of the cluster, which a controller puts into every namespace.
+// rootCAConfigMap is the name of the ConfigMap with the cluster's CA certificate, which a controller publishes in every
+// namespace.
 const rootCA = "kube-root-ca.crt"
 
-// sourceKey names a ConfigMap or a Secret.
+// sourceKey identifies a ConfigMap or a Secret.
 type sourceKey struct {
 	secret          bool
 	namespace, name string
@@ -37,20 +38,20 @@ func (k *sourceKey) String() string {
 	return "configmap"
 }
 
-// missing is a ConfigMap or Secret that does not exist.
+// sourceNotFoundError reports a ConfigMap or Secret that does not exist.
 type missing struct{ key sourceKey }
 
 func (m *missing) Error() string { return fmt.Sprintf("%s %q not found", m.key.String(), m.key.name) }
 
-// heldSource is a ConfigMap or Secret in the kubelet's cache, with the pods that want it.
+// cachedSource is a ConfigMap or Secret in the kubelet's cache, with the pods that reference it.
 type heldSource struct {
 	object api.Object
 	pods   []types.UID
-	stale  bool // it is to be read again
+	stale  bool // the object must be fetched again
 }
 
-// source reads a ConfigMap or Secret that has a key, if one is named. It is read once for each pod, and then in the
-// kubelet's cache as long as a pod wants it. Errors: it cannot be read. has is false when it has no such key.
+// fetchSource fetches a ConfigMap or Secret and reports whether it contains dataKey; an empty dataKey always matches.
+// The object is fetched once per pod and cached while any pod references it. An error means that it could not be read.
 func (kl *Kubelet) source(p *sim.Proc, pod *corev1.Pod, key sourceKey, named string) (has bool, err error) {
 	if held := kl.sources[key]; held != nil && !held.stale && slices.Contains(held.pods, pod.UID) &&
 		hasKey(held.object, named) {
@@ -81,9 +82,9 @@ func (kl *Kubelet) source(p *sim.Proc, pod *corev1.Pod, key sourceKey, named str
 	return hasKey(held.object, named), nil
 }
 
-// forgetSources drops what only this pod has wanted (pkg/kubelet/util/manager, UnregisterPod).
+// forgetSources drops the cached objects that only this pod referenced (pkg/kubelet/util/manager, UnregisterPod).
 func (kl *Kubelet) forgetSources(pod *corev1.Pod) {
-	for key, held := range kl.sources { // any order: deletes what matches
+	for key, held := range kl.sources { // any order: each cache entry is updated independently
 		held.pods = slices.DeleteFunc(held.pods, func(uid types.UID) bool { return uid == pod.UID })
 		if len(held.pods) == 0 {
 			delete(kl.sources, key)
@@ -91,7 +92,7 @@ func (kl *Kubelet) forgetSources(pod *corev1.Pod) {
 	}
 }
 
-// hasKey reports whether an object has a key; "" asks for none.
+// hasKey reports whether a ConfigMap or Secret contains key. An empty key always matches.
 func hasKey(obj api.Object, key string) bool {
 	if key == "" {
 		return true
@@ -107,7 +108,7 @@ func hasKey(obj api.Object, key string) bool {
 	return text || data
 }
 
-// sourceFor is source for a reference that may be optional: then it may be missing, and so may the key.
+// fetchOptionalSource is like fetchSource, but tolerates a missing object or key if optional is true.
 func (kl *Kubelet) sourceFor(p *sim.Proc, pod *corev1.Pod, key sourceKey, named string,
 	may *bool) (has bool, err error) {
 	has, err = kl.source(p, pod, key, named)
@@ -117,7 +118,7 @@ func (kl *Kubelet) sourceFor(p *sim.Proc, pod *corev1.Pod, key sourceKey, named 
 	return has, err
 }
 
-// environment looks for what a container's environment needs.
+// checkEnvSources checks that the ConfigMaps and Secrets for a container's environment exist.
 func (kl *Kubelet) environment(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container) error {
 	for _, from := range spec.EnvFrom {
 		var err error
@@ -146,7 +147,7 @@ func (kl *Kubelet) environment(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 	return nil
 }
 
-// needsKey looks for the value of one variable.
+// checkEnvKey checks that the key for one environment variable exists.
 func (kl *Kubelet) needsKey(p *sim.Proc, pod *corev1.Pod, key sourceKey, named string, may *bool) error {
 	has, err := kl.sourceFor(p, pod, key, named, may)
 	if err != nil || has {
@@ -159,7 +160,7 @@ func (kl *Kubelet) needsKey(p *sim.Proc, pod *corev1.Pod, key sourceKey, named s
 	return fmt.Errorf("couldn't find key %s in %s %s/%s", named, kind, key.namespace, key.name)
 }
 
-// missingSource looks for what a volume needs and is not there.
+// checkVolumes checks the sources of a pod's volumes, and returns the first volume whose source is unavailable.
 func (kl *Kubelet) missingSource(p *sim.Proc, pod *corev1.Pod) (volume string, err error) {
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
@@ -179,7 +180,7 @@ func (kl *Kubelet) missingSource(p *sim.Proc, pod *corev1.Pod) (volume string, e
 	return "", nil
 }
 
-// missingObject looks for the ConfigMaps and Secrets of a volume.
+// checkVolumeObjects checks that a volume's ConfigMaps and Secrets exist.
 func (kl *Kubelet) missingObject(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
 	switch c, s := v.ConfigMap, v.Secret; {
 	case c != nil:
@@ -192,8 +193,9 @@ func (kl *Kubelet) missingObject(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume)
 	return nil
 }
 
-// hostPath checks what a pod wants of the machine, and makes it where it may (pkg/volume/hostpath/host_path.go
-// checkType, v1.36; a directory without a type is made by containerd).
+// checkHostPath validates a hostPath volume, and creates the path if its type allows that
+// (pkg/volume/hostpath/host_path.go checkType, v1.36). In reality, containerd creates the directory for a volume
+// without a type.
 func hostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 	kind := corev1.HostPathUnset
 	if v.Type != nil {
@@ -201,7 +203,7 @@ func hostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 	}
 	file := fileOf(v)
 	isDir, exists := disk.IsDir(file), disk.Exists(file)
-	content, _ := disk.Read(file) // not an ordinary file: nil
+	content, _ := disk.Read(file) // content is nil if the path is not a file
 	special, _ := content.(hardware.Special)
 	wrong := func(wanted string) error {
 		return fmt.Errorf("hostPath type check failed: %s is not a %s", v.Path, wanted)
@@ -242,20 +244,21 @@ func hostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 	return nil
 }
 
-// fileOf returns the file of a machine that a hostPath means.
+// resolveHostPath returns the path on the machine that a hostPath volume refers to.
 func fileOf(v *corev1.HostPathVolumeSource) string {
 	file := path.Clean(v.Path)
-	if below, ok := strings.CutPrefix(file+"/", "/var/run/"); ok { // a symbolic link
+	if below, ok := strings.CutPrefix(file+"/", "/var/run/"); ok { // /var/run is a symlink to /run
 		file = path.Clean("/run/" + below)
 	}
 	return file
 }
 
-// Provide puts a file on a disk that a pod wants to find there, unless something has that name.
+// CreateHostPath creates the file, directory, socket or device that a hostPath volume requires, unless the path already
+// exists.
 func Provide(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 	file := fileOf(v)
 	if v.Type == nil || disk.Exists(file) {
-		return nil // one without a type is made when a pod mounts it
+		return nil // a path without a type is created when a pod mounts it
 	}
 	switch *v.Type {
 	case corev1.HostPathDirectory:
@@ -288,7 +291,7 @@ func (kl *Kubelet) missingProjection(p *sim.Proc, pod *corev1.Pod, v *corev1.Pro
 	return nil
 }
 
-// missingFile looks for an object whose keys become files.
+// checkVolumeKeys checks that a volume's ConfigMap or Secret exists and contains the keys listed in items.
 func (kl *Kubelet) missingFile(p *sim.Proc, pod *corev1.Pod, key sourceKey, items []corev1.KeyToPath,
 	may *bool) error {
 	if _, err := kl.sourceFor(p, pod, key, "", may); err != nil {
@@ -307,14 +310,15 @@ func (kl *Kubelet) missingFile(p *sim.Proc, pod *corev1.Pod, key sourceKey, item
 	return nil
 }
 
-// Models the conditions for which the kubelet's volume manager waits before it starts a pod with claims
-// (pkg/kubelet/volumemanager, pkg/volume/csi/csi_attacher.go WaitForAttach, v1.36): the claim is bound, and its volume
-// attached to this node.
+// Models what the kubelet's volume manager waits for before it starts a pod with PersistentVolumeClaims
+// (pkg/kubelet/volumemanager, pkg/volume/csi/csi_attacher.go WaitForAttach, v1.36): each claim must be bound, and its
+// volume attached to this node.
 
-// errNotAttached is nothing that the kubelet tells of until it has waited for long.
+// errNotAttached means that a volume is not attached yet. The kubelet records no Event for it until the mount times
+// out.
 var errNotAttached = errors.New("volume not attached according to node status for volume")
 
-// missingVolume looks for a claim's volume.
+// checkClaim checks that a claim is bound and its volume is attached to this node.
 func (kl *Kubelet) missingVolume(p *sim.Proc, pod *corev1.Pod, name string) error {
 	claim, err := api.GetObject[*corev1.PersistentVolumeClaim](p, kl.client, pod.Namespace, name)
 	switch {

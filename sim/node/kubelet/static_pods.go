@@ -19,18 +19,18 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models static pods (pkg/kubelet/config/{file,file_linux,common}.go, pod/mirror_client.go, v1.36): manifests read at
-// the start, on every inotify event and every 20 s; a UID that is the hash of the manifest; mirror pods in the API.
-// Leaves out: manifests from a URL. Of the full reads only those are done that can find something: after a file that
-// could not be read.
+// Models static pods (pkg/kubelet/config/{file,file_linux,common}.go, pod/mirror_client.go, v1.36): manifests that are
+// read at startup, on every inotify event and every 20 seconds, a UID that is the hash of the manifest, and mirror pods
+// in the API. The periodic read runs only when it can find something new, which is after a file could not be parsed.
+// Leaves out: manifests from a URL.
 
-// fileSource reads the manifest directory.
+// fileSource reads static pods from the manifest directory.
 type fileSource struct {
 	kl    *Kubelet
 	dir   string
-	pods  map[string]*corev1.Pod // by full name
-	files map[string]string      // full name by file
-	order []string               // full names, as they came
+	pods  map[string]*corev1.Pod // static pods by full name
+	files map[string]string      // the full name of the pod in each manifest file
+	order []string               // full names in order of arrival
 	timer sim.Timer
 }
 
@@ -50,7 +50,7 @@ func (f *fileSource) start() {
 	f.kl.housekeepingSoon()
 }
 
-// read is the full read of the directory: what is not there, or cannot be read, is gone.
+// readAll rereads the whole manifest directory. Pods whose files are missing or unreadable are removed.
 func (f *fileSource) read() {
 	pods, files := map[string]*corev1.Pod{}, map[string]string{}
 	var order []string
@@ -79,13 +79,13 @@ func (f *fileSource) read() {
 	f.files = files
 }
 
-// event is inotify's: a file was written, created, moved or removed.
+// onFileEvent handles an inotify event for a file that was written, created, moved or removed.
 func (f *fileSource) event(file string) {
 	if path.Dir(file) != path.Clean(f.dir) || strings.HasPrefix(path.Base(file), ".") {
 		return
 	}
 	pods, order := map[string]*corev1.Pod{}, append([]string(nil), f.order...)
-	for name, pod := range f.pods { // any order: copies a map
+	for name, pod := range f.pods { // any order: the entries are copied into another map
 		pods[name] = pod
 	}
 	if !f.kl.machine.Disk().Exists(file) {
@@ -119,7 +119,8 @@ func (f *fileSource) failed(file string, err error) {
 		Message: "can't process manifest file " + file + ": " + err.Error()})
 }
 
-// become replaces the set of static pods and tells the sync loop the difference: what went first, then what came.
+// replacePods replaces the set of static pods and sends the difference to the sync loop: removals first, then
+// additions.
 func (f *fileSource) become(pods map[string]*corev1.Pod, order []string) {
 	was, before := f.pods, f.order
 	f.pods, f.order = pods, nil
@@ -142,7 +143,7 @@ func (f *fileSource) become(pods map[string]*corev1.Pod, order []string) {
 	}
 }
 
-// parse reads a manifest as a static pod; nil for a file that is none by its name (tryDecodeSinglePod).
+// parse parses a manifest as a static pod. It returns nil for a hidden file, which is ignored (tryDecodeSinglePod).
 func (f *fileSource) parse(file string) (*corev1.Pod, error) {
 	if strings.HasPrefix(path.Base(file), ".") {
 		return nil, nil
@@ -167,7 +168,7 @@ func (f *fileSource) parse(file string) (*corev1.Pod, error) {
 	return pod, nil
 }
 
-// decode reads a file; rendered: it is as an installation wrote it.
+// decode reads a manifest file. rendered is true if the file is unchanged since the installer wrote it.
 func (f *fileSource) decode(file string) (pod *corev1.Pod, rendered bool, err error) {
 	content, err := f.kl.machine.Disk().Read(file)
 	if err != nil {
@@ -195,7 +196,8 @@ func (f *fileSource) decode(file string) (pod *corev1.Pod, rendered bool, err er
 	return nil, false, errors.New("invalid pod: it is a " + pod.Kind)
 }
 
-// needsAPI names what a static pod would need of the API, "" if nothing (podutil.HasAPIObjectReference).
+// referencedAPIObjects names the kind of API object that a static pod refers to, or returns "" if there is none
+// (podutil.HasAPIObjectReference).
 func needsAPI(pod *corev1.Pod) string {
 	if pod.Spec.ServiceAccountName != "" {
 		return "serviceaccounts"
@@ -234,7 +236,7 @@ func needsAPI(pod *corev1.Pod) string {
 	return ""
 }
 
-// defaults is applyDefaults and the defaulting of the API.
+// applyDefaults applies the kubelet's static pod defaults (upstream's applyDefaults) and the API's defaults.
 func (f *fileSource) defaults(pod *corev1.Pod, file string) {
 	node := f.kl.config.nodeName
 	if pod.UID == "" {
@@ -261,7 +263,7 @@ func (f *fileSource) defaults(pod *corev1.Pod, file string) {
 	pod.Status = corev1.PodStatus{Phase: corev1.PodPending}
 }
 
-// reconcileMirror sees that the mirror pod of a static pod is there and is its own (tryReconcileMirrorPods).
+// reconcileMirror ensures that a static pod has a mirror pod that matches it (tryReconcileMirrorPods).
 func (kl *Kubelet) reconcileMirror(p *sim.Proc, pod, mirror *corev1.Pod) {
 	deleted := false
 	if mirror != nil && (mirror.DeletionTimestamp != nil || !isMirrorOf(mirror, pod)) {
@@ -275,13 +277,13 @@ func (kl *Kubelet) reconcileMirror(p *sim.Proc, pod, mirror *corev1.Pod) {
 	if node == nil || node.DeletionTimestamp != nil {
 		return
 	}
-	// That it exists already or cannot be made shows at the next sync.
+	// Errors, including AlreadyExists, are handled by the next sync.
 	_, _ = kl.client.Do(p, &api.Request{Verb: api.Create, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name,
 		Object: mirrorOf(pod, node)})
 }
 
-// mirrorAll makes the mirror pods of the static pods as soon as the Node is there, instead of at their next sync: from
-// v1.33 on (fastStaticPodsRegistration).
+// createMirrorPods creates the mirror pods as soon as the Node exists, instead of at each static pod's next sync. It is
+// used from v1.33 on (fastStaticPodsRegistration).
 func (kl *Kubelet) mirrorAll(p *sim.Proc) {
 	for _, pod := range kl.known.all() {
 		if isStatic(pod) {
@@ -294,7 +296,7 @@ func isMirrorOf(mirror, pod *corev1.Pod) bool {
 	return mirror.Annotations[corev1.MirrorPodAnnotationKey] == pod.Annotations[configHashAnnotation]
 }
 
-// mirrorOf makes the mirror pod of a static pod, owned by the Node.
+// newMirrorPod returns the mirror pod for a static pod, owned by the Node.
 func mirrorOf(pod *corev1.Pod, node *corev1.Node) *corev1.Pod {
 	mirror := pod.DeepCopy()
 	mirror.UID = ""
@@ -305,14 +307,15 @@ func mirrorOf(pod *corev1.Pod, node *corev1.Node) *corev1.Pod {
 	return mirror
 }
 
-// deleteRequest deletes a mirror pod at once, if it is still the same.
+// deleteMirrorRequest returns a request that deletes a mirror pod immediately, provided that its UID still matches.
 func deleteRequest(mirror *corev1.Pod) *api.Request {
 	zero := int64(0)
 	return &api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: mirror.Namespace, Name: mirror.Name,
 		GracePeriodSeconds: &zero, Preconditions: &metav1.Preconditions{UID: &mirror.UID}}
 }
 
-// qosOf is GetPodQOS (pkg/apis/core/v1/helper/qos), for static pods; others have it from the API server.
+// qosOf computes a pod's QoS class (GetPodQOS in pkg/apis/core/v1/helper/qos). Static pods need it because they get
+// none from the API server.
 func qosOf(pod *corev1.Pod) corev1.PodQOSClass {
 	any, guaranteed := false, true
 	for i := range pod.Spec.Containers {

@@ -33,7 +33,7 @@ func (b *bench) write(text string) sim.Time {
 	return b.kernel.Now()
 }
 
-// runs returns when containers of the static pod started and ended since t.
+// runsOf returns the start and exit times of a pod's containers, in seconds after since.
 func (b *bench) runsOf(object string, since sim.Time) (starts, ends []float64) {
 	for _, e := range b.kernel.Trace().Events() {
 		if e.T < since || e.Object != object {
@@ -51,7 +51,7 @@ func (b *bench) runsOf(object string, since sim.Time) (starts, ends []float64) {
 
 const staticPod = "st-" + testNode
 
-// Recorded in truth/kubelet 08b.
+// The expected times were recorded in truth/kubelet 08b.
 func TestStaticPodFollowsItsManifest(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(10 * time.Second)
@@ -116,7 +116,8 @@ func TestUnreadableManifestStopsThePodAtTheNextFullRead(t *testing.T) {
 	assert.Nil(t, b.pod(staticPod))
 }
 
-// Recorded in truth/kubelet 08b: back in 0.02 s, or only at the next sync when it was deleted by force.
+// Recorded in truth/kubelet 08b: a deleted mirror pod is recreated in 0.02s, or only at the next sync if it was
+// force-deleted.
 func TestDeletedMirrorPodComesBackAndItsContainerNeverStops(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(10 * time.Second)
@@ -139,8 +140,8 @@ func TestDeletedMirrorPodComesBackAndItsContainerNeverStops(t *testing.T) {
 	assert.Empty(t, ends)
 }
 
-// A mirror pod that was made anew while a status was on its way to the old one has the status of the static pod soon,
-// though nothing about that changes any more.
+// If a mirror pod is recreated while a status update for the old one is in flight, the new one soon gets the static
+// pod's status, even though that status no longer changes.
 func TestNewMirrorPodIsToldTheStatus(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(10 * time.Second)
@@ -172,7 +173,7 @@ func TestStaticPodRunsASimulatedProgram(t *testing.T) {
 	assert.Equal(t, int32(2), b.pod(staticPod).Status.ContainerStatuses[0].RestartCount)
 }
 
-// crashing is a program that ends with 1 after 2 s.
+// crashingProgram returns a program that exits with status 1 after two seconds.
 func crashing(started *int) containerd.Program {
 	return func(p *hardware.Process, argv []string) {
 		*started++

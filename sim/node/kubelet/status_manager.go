@@ -11,37 +11,37 @@ import (
 	"ksim/sim"
 )
 
-// Models the kubelet's status manager (pkg/kubelet/status/status_manager.go, v1.36): the last status of each pod,
-// posted one after the other as soon as it changes, again each 10 s while that fails, and when the API's differs.
-// Where the real one patches, this one updates the status that it has just read: the outcome is the same, a conflict
-// is read again.
+// Models the kubelet's status manager (pkg/kubelet/status/status_manager.go, v1.36): it keeps the latest status of each
+// pod and posts statuses one at a time as they change. It retries every 10 seconds after a failure, and posts again
+// when the API server's copy differs. The real one sends patches; this one updates the pod that it has just read and
+// retries on a conflict, with the same result.
 
-// statusManager posts pod statuses.
+// statusManager caches pod statuses and posts them to the API server.
 type statusManager struct {
 	kl      *Kubelet
 	byUID   map[types.UID]*podStatus
-	pending []*podStatus // to be posted, in the order in which they changed
-	batch   int          // of pending, to be posted now; the rest waits for the next change or tick
-	full    bool         // this batch is that of the full sync
+	pending []*podStatus // statuses waiting to be posted, in the order in which they changed
+	batch   int          // how many pending statuses to post now; the rest wait for the next change or tick
+	full    bool         // the current batch belongs to the periodic full sync
 	timer   sim.Timer
 	post    posting
 }
 
-// podStatus is a pod's last status (versionedPodStatus).
+// podStatus is the latest status of a pod, with its version (versionedPodStatus).
 type podStatus struct {
 	uid             types.UID
 	pod             *corev1.Pod
 	status          *corev1.PodStatus
 	version, posted int
-	postedTo        types.UID // the object that has it: the mirror pod's for a static pod
-	revision        string    // of that object after our write
+	postedTo        types.UID // the UID of the API object that received the status; the mirror pod's for a static pod
+	revision        string    // that object's resourceVersion after the write
 	finished        bool
 	queued          bool
 	reconcile       bool
 	cause           sim.EventID
 }
 
-// share lets go of the status where the API's object, which the kubelet has as well, says the same.
+// share saves memory by pointing to the status in the kubelet's copy of the API object, if the two are equal.
 func (s *podStatus) share(pod *corev1.Pod) {
 	api := &pod.Status
 	if len(s.status.Conditions) == len(api.Conditions) && sameStatus(s.status, api) && sameTimes(s.status, api) {
@@ -49,7 +49,7 @@ func (s *podStatus) share(pod *corev1.Pod) {
 	}
 }
 
-// sameTimes compares the times of the conditions, which sameStatus leaves out.
+// sameTimes compares the conditions' transition times, which sameStatus ignores.
 func sameTimes(a, b *corev1.PodStatus) bool {
 	for i := range a.Conditions {
 		x, y := &a.Conditions[i], &b.Conditions[i]
@@ -65,7 +65,7 @@ func (m *statusManager) init(kl *Kubelet) {
 	m.post.init(m)
 }
 
-// get returns the last status of a pod, nil if there is none. It must not be changed.
+// get returns the latest status of a pod, or nil if there is none. The caller must not modify it.
 func (m *statusManager) get(uid types.UID) *corev1.PodStatus {
 	if s := m.byUID[uid]; s != nil {
 		return s.status
@@ -103,8 +103,8 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 	m.kl.probes.statusChanged(s.uid)
 }
 
-// newest returns the pod as its source has it now: who is told of its status may have begun with an older one, which
-// nobody is to hold on to.
+// newest returns the pod manager's current version of a pod. The caller may hold an older version, which should not be
+// kept alive.
 func (m *statusManager) newest(pod *corev1.Pod) *corev1.Pod {
 	if now := m.kl.known.get(pod.UID); now != nil {
 		return now
@@ -112,14 +112,14 @@ func (m *statusManager) newest(pod *corev1.Pod) *corev1.Pod {
 	return pod
 }
 
-// refresh replaces the pod whose status this is by one that differs only in status.
+// refresh replaces the stored pod with a version that differs only in status.
 func (m *statusManager) refresh(pod *corev1.Pod) {
 	if s := m.byUID[pod.UID]; s != nil {
 		s.pod = pod
 	}
 }
 
-// stamp sets the times of transitions and of the start.
+// setTimestamps sets the conditions' transition times and the pod's start time.
 func (m *statusManager) stamp(status, old *corev1.PodStatus) {
 	now := m.kl.now()
 	for i := range status.Conditions {
@@ -143,7 +143,7 @@ func (m *statusManager) stamp(status, old *corev1.PodStatus) {
 	status.ObservedGeneration = max(status.ObservedGeneration, old.ObservedGeneration)
 }
 
-// readyToStart sets the condition of that name as soon as the sandbox is there.
+// setReadyToStart sets the PodReadyToStartContainers condition as soon as the sandbox exists.
 func (m *statusManager) readyToStart(pod *corev1.Pod) {
 	s := m.byUID[pod.UID]
 	if s == nil || !m.kl.options.Release.PodReadyToStartContainers {
@@ -158,12 +158,12 @@ func (m *statusManager) readyToStart(pod *corev1.Pod) {
 	m.update(s.pod, status, false)
 }
 
-// containerReady sets a container's readiness as soon as its probe says so (SetContainerReadiness).
+// setContainerReadiness updates a container's readiness as soon as its probe result changes (SetContainerReadiness).
 func (m *statusManager) containerReady(pod *corev1.Pod, id string, ready bool) {
 	m.setContainer(pod, id, func(c *corev1.ContainerStatus) { c.Ready = ready })
 }
 
-// containerStarted is SetContainerStartup.
+// setContainerStartup updates a container's Started field when its startup probe result changes (SetContainerStartup).
 func (m *statusManager) containerStarted(pod *corev1.Pod, id string, started bool) {
 	m.setContainer(pod, id, func(c *corev1.ContainerStatus) { c.Started = new(started) })
 }
@@ -210,14 +210,15 @@ func setCondition(c *corev1.PodCondition, status bool, code, message string) {
 	}
 }
 
-// terminate marks a pod whose containers have ended and been cleaned up: its object may go (TerminatePod).
+// terminate marks a pod as finished after its containers have exited and been cleaned up, which allows its object to be
+// deleted (TerminatePod).
 func (m *statusManager) terminate(pod *corev1.Pod) {
 	old := m.get(pod.UID)
 	if old == nil {
 		old = &pod.Status
 	}
 	status := copyStatus(old)
-	unknown := m.kl.options.Release.KilledPodsKeepStatus && wasInitialized(pod) // also of one that waits
+	unknown := m.kl.options.Release.KilledPodsKeepStatus && wasInitialized(pod) // in these releases, waiting containers also get ContainerStatusUnknown
 	for i := range status.ContainerStatuses {
 		c := &status.ContainerStatuses[i]
 		if c.State.Terminated == nil && (unknown || pod.DeletionTimestamp != nil && c.State.Waiting == nil) {
@@ -232,7 +233,7 @@ func (m *statusManager) terminate(pod *corev1.Pod) {
 	m.update(pod, status, true)
 }
 
-// wasInitialized reports whether the API shows that a pod's init containers have done their work (hasPodInitialized).
+// wasInitialized reports whether the pod's API status shows that its init containers have finished (hasPodInitialized).
 func wasInitialized(pod *corev1.Pod) bool {
 	begun := func(c corev1.ContainerStatus) bool {
 		return c.State.Waiting == nil || c.LastTerminationState.Terminated != nil
@@ -273,13 +274,13 @@ func (m *statusManager) drop(s *podStatus) {
 	}
 }
 
-// signal has everything that is not posted looked at now.
+// postPending starts posting all pending statuses now.
 func (m *statusManager) signal() {
 	m.batch = len(m.pending)
 	m.post.wake()
 }
 
-// later has it looked at by the next full sync, each 10 s.
+// scheduleFullSync schedules the next full sync, which runs on a 10-second ticker.
 func (m *statusManager) later() {
 	if m.timer.Pending() {
 		return
@@ -291,15 +292,15 @@ func (m *statusManager) later() {
 	})
 }
 
-// canBeDeleted reports whether only the kubelet's own delete is missing for a pod's object to go: the pod is marked for
-// deletion, its containers have ended, and it has been cleaned up (canBeDeleted). From v1.27 on its phase must say so.
+// canBeDeleted reports whether the kubelet may now delete a pod's object: the pod is marked for deletion, and its
+// containers have exited and been cleaned up. From v1.27 on, its phase must also be terminal (upstream's canBeDeleted).
 func (m *statusManager) canBeDeleted(pod *corev1.Pod, s *podStatus) bool {
 	return pod != nil && pod.DeletionTimestamp != nil && !isMirror(pod) && s.finished &&
 		(terminalPhase(pod.Status.Phase) || !m.kl.options.Release.EndedPodsAreTerminal)
 }
 
-// observed compares what the API shows of a pod with what the kubelet last said of it. The next full sync reconciles
-// what differs, and deletes a pod that has ended.
+// onPodObserved compares a pod's status in the API with the kubelet's own. The next full sync reconciles any
+// difference, and deletes the pod if it has finished terminating.
 func (m *statusManager) observed(pod *corev1.Pod) {
 	uid := pod.UID
 	if isMirror(pod) {
@@ -326,10 +327,11 @@ func (m *statusManager) observed(pod *corev1.Pod) {
 	}
 }
 
-// goneLate is from when on a deletion is told as one that only this kubelet could finish. chosen.
+// lateDeletionThreshold is the delay beyond which a deletion is reported as having waited for this kubelet. The value
+// is a heuristic.
 const goneLate = 30 * time.Second
 
-// tellGone tells of a pod whose object had to wait for this kubelet longer than for its grace period.
+// reportLateDeletion emits a trace event for a pod whose deletion waited for this kubelet well beyond its grace period.
 func (m *statusManager) tellGone(pod *corev1.Pod) {
 	late := m.kl.machine.Clock().Now().Sub(pod.DeletionTimestamp.Time)
 	if late < goneLate {
@@ -340,7 +342,8 @@ func (m *statusManager) tellGone(pod *corev1.Pod) {
 		Message: "the deleted pod is finally removed: only its kubelet could confirm that it ended"})
 }
 
-// resolved is the kubelet's own UID of an object of the API: the static pod's for its mirror.
+// translateUID returns the UID under which the kubelet tracks an API pod: the static pod's UID for a mirror pod, and
+// the pod's own otherwise.
 func (m *statusManager) resolved(pod *corev1.Pod) types.UID {
 	if isMirror(pod) {
 		if static := m.kl.known.statics[fullName(pod.Namespace, pod.Name)]; static != nil {
@@ -367,7 +370,7 @@ func (m *statusManager) merged(s *podStatus, current *corev1.Pod) *corev1.PodSta
 	}
 	ends := !terminalPhase(current.Status.Phase) && terminalPhase(merged.Phase)
 	runs := ends && m.kl.options.Release.EndsAfterContainers && m.kl.workers.couldRun(s.uid)
-	if ends && !runs { // what the kubelet itself has ended says so once it has
+	if ends && !runs { // DisruptionTarget is posted only once the pod has actually stopped
 		list = m.disrupted(list, s.status, &current.Status)
 	}
 	merged.Conditions = list
@@ -384,7 +387,7 @@ func (m *statusManager) merged(s *podStatus, current *corev1.Pod) *corev1.PodSta
 	return merged
 }
 
-// disrupted adds the condition DisruptionTarget, which the kubelet shares with others.
+// mergeDisruptionTarget adds the DisruptionTarget condition, which the kubelet shares with other components.
 func (m *statusManager) disrupted(list []corev1.PodCondition, ours, api *corev1.PodStatus) []corev1.PodCondition {
 	have := conditionIn(ours.Conditions, corev1.DisruptionTarget)
 	if have == nil {
@@ -397,7 +400,7 @@ func (m *statusManager) disrupted(list []corev1.PodCondition, ours, api *corev1.
 	return replaceCondition(list, &target)
 }
 
-// unready sees that a pod that has ended is not Ready.
+// markNotReady sets the Ready and ContainersReady conditions of a terminal pod to False.
 func (m *statusManager) unready(status *corev1.PodStatus) {
 	code := "PodFailed"
 	if status.Phase == corev1.PodSucceeded {
@@ -413,7 +416,7 @@ func (m *statusManager) unready(status *corev1.PodStatus) {
 	}
 }
 
-// sameStatus compares what the kubelet is responsible for (isPodStatusByKubeletEqual).
+// sameStatus compares the parts of two statuses that the kubelet owns (isPodStatusByKubeletEqual).
 func sameStatus(a, b *corev1.PodStatus) bool {
 	if a.Phase != b.Phase || a.Reason != b.Reason || a.Message != b.Message || a.PodIP != b.PodIP ||
 		a.HostIP != b.HostIP ||
@@ -455,7 +458,8 @@ func sameContainers(a, b []corev1.ContainerStatus) bool {
 	return true
 }
 
-// sameState compares states, by identity first: statuses that follow each other share what has not changed.
+// sameState compares two container states. It checks pointer identity first, because successive statuses share
+// unchanged parts.
 func sameState(a, b *corev1.ContainerState) bool {
 	if a.Waiting != b.Waiting && (a.Waiting == nil || b.Waiting == nil || *a.Waiting != *b.Waiting) {
 		return false
@@ -470,5 +474,5 @@ func sameState(a, b *corev1.ContainerState) bool {
 		x.FinishedAt.Equal(&y.FinishedAt)
 }
 
-// sameOthers compares the conditions that the kubelet shares with others.
+// sameConditionCount detects added or removed conditions, including those that the kubelet does not own.
 func sameOthers(a, b *corev1.PodStatus) bool { return len(a.Conditions) == len(b.Conditions) }

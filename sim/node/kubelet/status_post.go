@@ -7,17 +7,17 @@ import (
 	"ksim/sim/api"
 )
 
-// posting is the status manager's thread: it writes one status after the other, each with a read, a write and, where a
-// pod has ended, its deletion.
+// statusPoster is the status manager's worker loop. It posts statuses one at a time, each with a get, an update and,
+// for a terminated pod, a delete.
 type posting struct {
 	m       *statusManager
-	running bool // or about to run
+	running bool // the poster is running or scheduled to run
 	status  *podStatus
-	sent    podStatus // status as it was when its turn came: this is written, whatever has changed since
+	sent    podStatus // a snapshot of status from when posting began; it is written even if status has changed since
 	tries   int
-	gone    *corev1.Pod // whose deletion is under way
+	gone    *corev1.Pod // the pod whose delete request is in flight
 
-	// What was asked for last, and the answer.
+	// The verb of the last request, and its response.
 	asked    api.Verb
 	answer   *api.Response
 	err      error
@@ -25,7 +25,7 @@ type posting struct {
 }
 
 func (w *posting) init(m *statusManager) {
-	w.m, w.running = m, true // until start
+	w.m, w.running = m, true // prevents posting until start is called
 	w.answered = func(answer *api.Response, err error) {
 		w.answer, w.err = answer, err
 		w.Run()
@@ -42,7 +42,7 @@ func (m *statusManager) start() {
 	m.post.wake()
 }
 
-// wake has the thread look at what is to be posted, unless it is at it.
+// wake schedules the poster to process pending statuses, unless it is already running.
 func (w *posting) wake() {
 	if !w.running {
 		w.running = true
@@ -50,7 +50,7 @@ func (w *posting) wake() {
 	}
 }
 
-// Run is the thread's turn: an answer has come, or there is something to post.
+// Run continues the poster's state machine after a response arrives or a status becomes pending.
 func (w *posting) Run() {
 	asked := w.asked
 	answer := w.answer
@@ -70,7 +70,7 @@ func (w *posting) Run() {
 	}
 }
 
-// next posts what is left of the batch (syncBatch).
+// next posts the remaining statuses of the current batch (syncBatch).
 func (w *posting) next() {
 	m := w.m
 	for m.batch > 0 && len(m.pending) > 0 {
@@ -79,7 +79,7 @@ func (w *posting) next() {
 		m.drop(s)
 		m.kl.kernel.Because(s.cause)
 		if w.begin(s) {
-			return // ended goes on
+			return // finish continues with the batch
 		}
 	}
 	m.batch = 0
@@ -87,8 +87,8 @@ func (w *posting) next() {
 	w.running = false
 }
 
-// begin begins to write one status, if it is not written (syncPod); false: there is nothing to wait for. A status that
-// is written may still need the full sync: it differs from the API's, or the delete after it has failed (needsUpdate).
+// begin starts posting one status (syncPod), and returns false if it sent no request. A status that was already posted
+// may still need the full sync, because it differs from the API's or the following delete failed (needsUpdate).
 func (w *posting) begin(s *podStatus) bool {
 	target := s.uid
 	if isStatic(s.pod) {
@@ -115,7 +115,7 @@ func (w *posting) begin(s *podStatus) bool {
 	return true
 }
 
-// again leaves a status to the next full sync.
+// requeue defers a status to the next full sync.
 func (w *posting) again(s *podStatus) {
 	if w.m.byUID[s.uid] == s {
 		w.m.queue(s)
@@ -123,7 +123,7 @@ func (w *posting) again(s *podStatus) {
 	}
 }
 
-// ended goes on with the next status; done false: this one is tried again later.
+// finish completes the current status and moves on to the next. If done is false, the current one is retried later.
 func (w *posting) ended(done bool) {
 	if !done {
 		w.again(w.status)
@@ -134,13 +134,13 @@ func (w *posting) ended(done bool) {
 	w.next()
 }
 
-// get reads the pod.
+// get sends the request that reads the current pod.
 func (w *posting) get() {
 	pod := w.status.pod
 	w.send(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
 }
 
-// afterGet merges the status into the pod as it was read, and writes it if that changes anything.
+// afterGet merges the status into the pod that was read, and writes the result if it differs.
 func (w *posting) afterGet(answer *api.Response, err error) {
 	if err != nil {
 		if !api.IsNotFound(err) {
@@ -154,7 +154,7 @@ func (w *posting) afterGet(answer *api.Response, err error) {
 	s := &w.sent
 	current := answer.Object.(*corev1.Pod)
 	if m.resolved(current) != s.uid {
-		delete(m.byUID, s.uid) // deleted and made again
+		delete(m.byUID, s.uid) // the pod was deleted and recreated
 		w.ended(true)
 		return
 	}
@@ -170,7 +170,7 @@ func (w *posting) afterGet(answer *api.Response, err error) {
 		Name: pod.Name, Object: pod})
 }
 
-// afterWrite reads again when somebody else wrote in between.
+// afterWrite handles the update's response, and reads the pod again after a conflict.
 func (w *posting) afterWrite(answer *api.Response, err error) {
 	switch {
 	case err == nil:
@@ -187,7 +187,7 @@ func (w *posting) afterWrite(answer *api.Response, err error) {
 	}
 }
 
-// posted deletes the pod when it has ended.
+// afterPosted records a successful post, and deletes the pod if it has finished terminating.
 func (w *posting) posted(current *corev1.Pod) {
 	s := w.status
 	s.posted = w.sent.version

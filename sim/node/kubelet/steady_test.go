@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// BenchmarkSteadyNode is a minute of one node with 20 pods in which nothing happens: six renewals of a lease, twenty
-// resyncs.
+// BenchmarkSteadyNode measures one idle minute of a node with 20 pods: six Lease renewals and twenty resyncs.
 func BenchmarkSteadyNode(b *testing.B) {
 	node := newBench(b, 1)
 	node.run(5 * time.Second)
@@ -28,7 +27,7 @@ func BenchmarkSteadyNode(b *testing.B) {
 	b.ReportMetric(float64(node.kernel.Steps()-steps)/float64(b.N), "events/op")
 }
 
-// BenchmarkPodStart is the start of a pod, from the bind to Ready.
+// BenchmarkPodStart measures the start of a pod, from binding to Ready.
 func BenchmarkPodStart(b *testing.B) {
 	node := newBench(b, 1)
 	node.run(5 * time.Second)
@@ -45,7 +44,7 @@ func BenchmarkPodStart(b *testing.B) {
 	}
 }
 
-// What a kubelet does when nothing happens is what one sees of it: leases, and a status now and then.
+// An idle kubelet schedules only its visible work: Lease renewals and an occasional status update.
 func TestIdleKubeletSchedulesLittle(t *testing.T) {
 	b := newBench(t, 1)
 	b.run(time.Minute)
@@ -56,8 +55,8 @@ func TestIdleKubeletSchedulesLittle(t *testing.T) {
 	require.Less(t, b.kernel.Steps()-steps, uint64(requests)*14+200)
 }
 
-// Pods in which nothing happens cost nothing: their resyncs are caught up on when it matters. What they would have
-// drawn is drawn, so that what comes after is the same.
+// Idle pods schedule no events. Their skipped resyncs are replayed on demand, including their random draws, so later
+// behavior is unchanged.
 func TestSteadyPodsScheduleNothing(t *testing.T) {
 	b := newBench(t, 1)
 	for i := range 20 {

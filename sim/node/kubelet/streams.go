@@ -14,63 +14,63 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models the streams of a kubelet and its runtime (pkg/kubelet/server/server.go, v1.36; containerd's
-// internal/cri/server/container_attach.go and container_execsync.go, v2.1): logs, exec, attach and forwarded ports.
-// Leaves out: the idle time-out of four hours; attach has the container's standard error on standard output.
+// Models the streaming endpoints of the kubelet and its runtime (pkg/kubelet/server/server.go, v1.36; containerd's
+// internal/cri/server/container_attach.go and container_execsync.go, v2.1): logs, exec, attach and port forwarding.
+// Leaves out: the four-hour idle timeout, and a separate stderr for attach, which sends all output to stdout.
 
-// Opened is the first message of a stream. The client may send from then on.
+// StreamOpened is the first message on a stream. The client may send messages after receiving it.
 type Opened struct {
 	Sandbox string // the ID of the sandbox whose ports are forwarded
 }
 
-// Output is what a command has written, or a part of a log.
+// StreamOutput carries a command's output or a part of a log.
 type Output struct {
 	Stderr bool
 	Data   []byte
 }
 
-// Input is what a client sends to standard input.
+// StreamInput carries a client's data for a command's stdin.
 type Input struct {
 	Data []byte
 	End  bool
 }
 
-// Idle tells a client that the kubelet owes it nothing: a command waits for input, or a log has no more lines yet.
+// StreamIdle tells the client that no output is pending: the command is waiting for input, or the log has no new lines.
 type Idle struct {
-	Inputs int // that the kubelet has received so far
+	Inputs int // the number of StreamInput messages that the kubelet has received
 }
 
-// Exit tells how a command has ended.
+// StreamExit reports how a command exited.
 type Exit struct {
 	Status int
-	Error  string // why it could not start; "": it has run
+	Error  string // why the command could not start; "" if it ran
 }
 
-// Forward asks for a GET at a port of the sandbox. Without a path, it only tries to connect.
+// ForwardRequest asks the kubelet to send a GET to a port of the sandbox. Without a path, it only tests the connection.
 type Forward struct {
-	Connection int // chosen by the client
+	Connection int // a connection ID chosen by the client
 	Port       int
 	Path       string
 }
 
-// Forwarded is the answer to a Forward.
+// ForwardResponse is the response to a ForwardRequest.
 type Forwarded struct {
 	Connection int
-	Page       *containerd.Page // nil: there was no path, or there is an error
+	Page       *containerd.Page // nil if the request had no path or failed
 	Err        error
 }
 
 // stream is the kubelet's end of a stream.
 type stream struct {
 	call    *hardware.Call
-	scope   *sim.Scope // ends with the stream
+	scope   *sim.Scope // killed when the stream ends
 	options url.Values
-	tty     bool   // output goes through a terminal
-	unsent  Output // written within the current event
+	tty     bool   // output is formatted for a terminal
+	unsent  Output // output buffered during the current event
 	inputs  int
 }
 
-// openStream answers a request for a stream: of is the namespace, the pod and the container.
+// openStream handles a request for a stream. target holds the namespace, pod name and container name.
 func (kl *Kubelet) openStream(call *hardware.Call, action string, of []string, options url.Values) {
 	s := &stream{call: call, options: options}
 	switch action {
@@ -99,7 +99,7 @@ func (kl *Kubelet) openStream(call *hardware.Call, action string, of []string, o
 
 func (s *stream) is(option string) bool { return s.options.Get(option) == "true" }
 
-// open does the work of a stream, until that is done or the client has left.
+// open runs work for the stream until it returns or the client disconnects.
 func (s *stream) open(kl *Kubelet, first Opened, work func(*sim.Proc)) {
 	s.scope = kl.process.Scope().Child("stream")
 	s.call.OnCancel(func() { s.scope.Kill("the client has left") })
@@ -112,7 +112,7 @@ func (s *stream) open(kl *Kubelet, first Opened, work func(*sim.Proc)) {
 	})
 }
 
-// send sends a message after the output so far.
+// send flushes buffered output and then sends a message.
 func (s *stream) send(message any) {
 	s.flush()
 	if s.scope.Alive() {
@@ -129,7 +129,7 @@ func (s *stream) flush() {
 
 func (s *stream) idle() { s.send(Idle{s.inputs}) }
 
-// write collects output, so that many small writes at one moment make one message.
+// write buffers output, so that many small writes at the same instant are sent as one message.
 func (s *stream) write(stderr bool, text string) {
 	if s.tty {
 		stderr, text = false, strings.ReplaceAll(text, "\n", "\r\n")
@@ -143,13 +143,13 @@ func (s *stream) write(stderr bool, text string) {
 	s.unsent = Output{stderr, append(s.unsent.Data, text...)}
 }
 
-// output is the standard output or standard error of a command.
+// streamWriter is the io.Writer for a command's stdout or stderr.
 type output struct {
 	stream *stream
 	stderr bool
 }
 
-// Write implements io.Writer. Errors: program.ErrPipe.
+// Write implements io.Writer. It returns program.ErrPipe once the stream has ended.
 func (o output) Write(b []byte) (int, error) {
 	if !o.stream.scope.Alive() {
 		return 0, program.ErrPipe
@@ -158,26 +158,26 @@ func (o output) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// screen is an output that is a terminal.
+// terminalWriter is a streamWriter that acts as a terminal.
 type screen struct{ output }
 
-// Terminal tells programs what it is.
+// Terminal marks the writer as a terminal for programs that check for one.
 func (screen) Terminal() {}
 
-// listen passes the client's input to a pipe. If closes is set, the end of that input ends the pipe.
+// forwardInput copies the client's input to a pipe. If closes is set, the pipe is closed when the input ends.
 func (s *stream) listen(pipe *program.Pipe, closes bool) {
 	pipe.OnWait = s.idle
 	s.call.OnMessage(func(message any) {
 		input, _ := message.(Input)
 		s.inputs++
-		_, _ = pipe.Write(input.Data) // nobody may read it
+		_, _ = pipe.Write(input.Data) // the command may not be reading its stdin
 		if input.End && closes {
 			pipe.End()
 		}
 	})
 }
 
-// log sends the part of a log that is asked for, and then what is added to it, if the client follows it.
+// sendLog sends the requested part of a log and, if the client follows it, all lines that are added later.
 func (s *stream) log(p *sim.Proc, run *containerd.Container, now time.Time) {
 	left, err := strconv.Atoi(s.options.Get("limitBytes"))
 	limited := err == nil
@@ -200,25 +200,25 @@ func (s *stream) log(p *sim.Proc, run *containerd.Container, now time.Time) {
 	}
 }
 
-// attach connects the client to the first process of a container, until that ends.
+// attach connects the client to a container's main process until that process exits.
 func (s *stream) attach(p *sim.Proc, run *containerd.Container) {
 	if input := run.Input(); input != nil && s.is("stdin") {
 		s.listen(input, run.StdinOnce)
-		input.OnWait = func() { s.scope.After(0, "idle", s.idle) } // after the log has been sent
+		input.OnWait = func() { s.scope.After(0, "idle", s.idle) } // send StreamIdle only after the pending log output
 		s.scope.OnKill(func() {
 			input.OnWait = nil
 			if run.StdinOnce {
 				input.End()
 			}
 		})
-		_, _ = input.Write(nil) // a reader that is waiting already says so again
+		_, _ = input.Write(nil) // makes a reader that is already blocked call OnWait again
 	}
 	s.tty, s.options = run.TTY, url.Values{"follow": {"true"}, "attached": {"true"}, "tailLines": {"0"}}
 	s.log(p, run, time.Time{})
 	s.send(Exit{})
 }
 
-// exec runs a command in a container. If the client leaves, the command is killed.
+// exec runs a command in a container. The command is killed if the client disconnects.
 func (s *stream) exec(p *sim.Proc, run *containerd.Container) {
 	command := s.options["command"]
 	if len(command) == 0 {
@@ -249,7 +249,7 @@ func (s *stream) exec(p *sim.Proc, run *containerd.Container) {
 	s.send(Exit{Status: status})
 }
 
-// forward answers each Forward, until the client leaves.
+// forward serves ForwardRequests until the client disconnects.
 func (s *stream) forward(p *sim.Proc, kl *Kubelet, of []string, id string) {
 	s.call.OnMessage(func(message any) {
 		asked, _ := message.(Forward)
@@ -266,7 +266,7 @@ func (s *stream) forward(p *sim.Proc, kl *Kubelet, of []string, id string) {
 	_, _ = sim.NewFuture[bool]().Await(p, sim.Forever)
 }
 
-// tryPort finds out whether a port of a sandbox takes connections, and whether ksim can answer there.
+// tryPort checks that a sandbox port accepts connections and speaks a protocol that ksim can simulate.
 func (kl *Kubelet) tryPort(sandbox *containerd.Sandbox, port int, done func(error)) {
 	kl.process.Dial(sandbox.IP+":"+strconv.Itoa(port), sim.Forever, func(conn *hardware.Conn, err error) {
 		if err != nil {

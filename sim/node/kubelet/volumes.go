@@ -18,14 +18,14 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models the files of volumes (pkg/volume/configmap, secret, downwardapi and projected, v1.36): each sync of the pod
-// brings them up to date, except for those mounted with subPath. Leaves out: owners, modes other than executable,
-// read-only mounts, the links through ..data, the signature and expiry of tokens.
+// Models the files in volumes (pkg/volume/configmap, secret, downwardapi and projected, v1.36): each pod sync updates
+// them, except for those mounted with subPath. Leaves out: file owners, modes other than the executable bit, read-only
+// mounts, the ..data symlinks, and token signatures and expiry.
 
-// podDir is where the files of a pod lie (pkg/kubelet/kubelet_getters.go).
+// podDir returns the host directory for a pod's files (pkg/kubelet/kubelet_getters.go).
 func podDir(pod *corev1.Pod) string { return "/var/lib/kubelet/pods/" + string(pod.UID) }
 
-// volumeDir is where a volume of a pod lies; "" for a kind whose files are not modelled.
+// volumeDir returns the host directory of a pod's volume, or "" for a volume type whose files are not modeled.
 func volumeDir(pod *corev1.Pod, v *corev1.Volume) string {
 	plugin := ""
 	switch {
@@ -47,7 +47,7 @@ func volumeDir(pod *corev1.Pod, v *corev1.Volume) string {
 	return "/var/lib/kubelet/pods/" + string(pod.UID) + "/volumes/kubernetes.io~" + plugin + "/" + v.Name
 }
 
-// noteClaim remembers where the volume of a claim lies.
+// recordClaimDir records the host directory of a claim's volume.
 func (kl *Kubelet) noteClaim(claim api.Key, volume *corev1.PersistentVolume) {
 	if kl.claimDirs == nil {
 		kl.claimDirs = map[api.Key]string{}
@@ -69,13 +69,13 @@ func (kl *Kubelet) mountDisk(volume *corev1.PersistentVolume) string {
 	return dir
 }
 
-// fromAPI reports whether the kubelet writes the files of a volume.
+// isAPIVolume reports whether the kubelet writes a volume's files from API objects.
 func fromAPI(v *corev1.Volume) bool {
 	return v.ConfigMap != nil || v.Secret != nil || v.DownwardAPI != nil || v.Projected != nil
 }
 
-// mountsOf is what a container sees of the machine's directories (makeMounts). With subPath it gets a copy of what the
-// kubelet writes, which later changes do not reach.
+// mountsOf returns a container's host mounts (makeMounts). A subPath mount of an API volume gets a copy of the files,
+// so it does not see later updates.
 func (kl *Kubelet) mountsOf(pod *corev1.Pod, spec *corev1.Container) (mounts []hardware.Mount) {
 	for i := range spec.VolumeMounts {
 		at := &spec.VolumeMounts[i]
@@ -93,7 +93,7 @@ func (kl *Kubelet) mountsOf(pod *corev1.Pod, spec *corev1.Container) (mounts []h
 				continue
 			case at.SubPath != "" && fromAPI(v):
 				host = fmt.Sprintf("%s/volume-subpaths/%s/%s/%d", podDir(pod), v.Name, spec.Name, i)
-				_ = kl.writeVolume(pod, v, at.SubPath, host) // on a full disk the file is missing
+				_ = kl.writeVolume(pod, v, at.SubPath, host) // on a full disk, the file is simply missing
 			case at.SubPath != "" || v.HostPath != nil:
 				host = path.Join(host, at.SubPath)
 			}
@@ -103,22 +103,22 @@ func (kl *Kubelet) mountsOf(pod *corev1.Pod, spec *corev1.Container) (mounts []h
 	return mounts
 }
 
-// volumeFile is a file that the kubelet writes.
+// volumeFile is a file that the kubelet writes into a volume.
 type volumeFile struct {
 	text string
 	runs bool
 }
 
-// volumeFiles are those of a volume, by their relative paths.
+// volumeFiles maps the relative paths in a volume to their files.
 type volumeFiles map[string]volumeFile
 
 func (files volumeFiles) add(name, text string, mode, otherwise *int32) {
 	files[path.Clean(name)] = volumeFile{text, ptr.Deref(mode, ptr.Deref(otherwise, 0))&0o111 != 0}
 }
 
-// addKeys adds the keys of a ConfigMap or Secret: those that items name, or all.
+// addKeys adds a file for each key of a ConfigMap or Secret that items lists, or for all keys if items is empty.
 func (files volumeFiles) addKeys(data map[string]string, items []corev1.KeyToPath, mode *int32) {
-	for key, text := range data { // any order: a file each
+	for key, text := range data { // any order: each key becomes its own file
 		if len(items) == 0 {
 			files.add(key, text, nil, mode)
 		}
@@ -130,7 +130,7 @@ func (files volumeFiles) addKeys(data map[string]string, items []corev1.KeyToPat
 	}
 }
 
-// filesOf returns the files of a volume that comes from the API.
+// filesOf returns the files of a volume that is built from API objects.
 func (kl *Kubelet) filesOf(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
 	files := volumeFiles{}
 	addFields := func(items []corev1.DownwardAPIVolumeFile, mode *int32) {
@@ -154,7 +154,7 @@ func (kl *Kubelet) filesOf(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
 		for _, s := range v.Projected.Sources {
 			switch mode := v.Projected.DefaultMode; {
 			case s.ConfigMap != nil && s.ConfigMap.Name == rootCA:
-				text, _ := kl.machine.Disk().ReadFile("/etc/kubernetes/pki/ca.crt") // without it the file is empty
+				text, _ := kl.machine.Disk().ReadFile("/etc/kubernetes/pki/ca.crt") // if the CA certificate is missing, the file is empty
 				files.addKeys(map[string]string{"ca.crt": string(text)}, s.ConfigMap.Items, mode)
 			case s.ConfigMap != nil:
 				files.addKeys(kl.data(sourceKey{false, pod.Namespace, s.ConfigMap.Name}), s.ConfigMap.Items, mode)
@@ -170,15 +170,14 @@ func (kl *Kubelet) filesOf(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
 	return files
 }
 
-// tokenOf is a token that names the ServiceAccount of a pod.
+// tokenOf returns a fake token that identifies a pod's ServiceAccount.
 func tokenOf(pod *corev1.Pod) string {
 	encode := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
 	return encode(`{"alg":"RS256"}`) + "." + encode(`{"iss":"https://kubernetes.default.svc.cluster.local",`+
 		`"sub":"system:serviceaccount:`+pod.Namespace+":"+pod.Spec.ServiceAccountName+`"}`) + "." + encode(string(pod.UID))
 }
 
-// writeVolume brings the files of a volume in a directory up to date, or only those of a subPath. Errors: the disk is
-// full.
+// writeVolume updates a volume's files in dir, or only those under subPath. It fails if the disk is full.
 func (kl *Kubelet) writeVolume(pod *corev1.Pod, v *corev1.Volume, subPath, dir string) error {
 	disk, files, stale := kl.machine.Disk(), kl.filesOf(pod, v), kl.machine.Disk().List(dir)
 	prefix := strings.TrimSuffix(path.Clean("/"+subPath), "/") + "/"
@@ -203,8 +202,8 @@ func (kl *Kubelet) writeVolume(pod *corev1.Pod, v *corev1.Volume, subPath, dir s
 	return nil
 }
 
-// writeFiles writes the ConfigMaps that a pod mounts, which simulated components read; the other volumes follow when a
-// container needs them. Errors: the disk is full.
+// writeConfigMapVolumes writes a pod's ConfigMap volumes, which simulated components read. Other volumes are written
+// when a container first needs them. It fails if the disk is full.
 func (kl *Kubelet) writeFiles(pod *corev1.Pod) (volume string, err error) {
 	for i := range pod.Spec.Volumes {
 		if v := &pod.Spec.Volumes[i]; v.ConfigMap != nil {
@@ -216,22 +215,22 @@ func (kl *Kubelet) writeFiles(pod *corev1.Pod) (volume string, err error) {
 	return "", nil
 }
 
-// writeVolumes writes all volumes of a pod that come from the API.
+// writeVolumes writes all of a pod's volumes that are built from API objects.
 func (kl *Kubelet) writeVolumes(pod *corev1.Pod) {
 	for i := range pod.Spec.Volumes {
 		if v := &pod.Spec.Volumes[i]; fromAPI(v) {
-			_ = kl.writeVolume(pod, v, "", volumeDir(pod, v)) // on a full disk the files stay as they are
+			_ = kl.writeVolume(pod, v, "", volumeDir(pod, v)) // on a full disk, the files keep their old content
 		}
 	}
 }
 
-// furnish writes the files that a container gets from the kubelet, when a command or a server in it first needs them.
-// From then on the pod's syncs keep its volumes up to date.
+// writeContainerFiles writes the files that the kubelet provides to a container, when a command or server in it first
+// needs them. From then on, each pod sync refreshes the pod's volumes.
 func (kl *Kubelet) furnish(pod *corev1.Pod, sandbox *containerd.Sandbox, hostPath func(string) string) {
 	for _, file := range [...][2]string{{"/etc/hostname", kl.hostname(pod) + "\n"},
 		{"/etc/hosts", kl.hosts(pod, sandbox.IP)}, {"/etc/resolv.conf", kl.resolvConf(pod)}} {
-		if at := hostPath(file[0]); !kl.machine.Disk().Exists(at) { // else a volume has it
-			_ = kl.machine.Disk().WriteFile(at, []byte(file[1])) // on a full disk it is missing
+		if at := hostPath(file[0]); !kl.machine.Disk().Exists(at) { // do not overwrite a file that a volume provides
+			_ = kl.machine.Disk().WriteFile(at, []byte(file[1])) // on a full disk, the file is simply missing
 		}
 	}
 	if w := kl.workers.get(pod.UID); w != nil && kl.scope.Alive() {
@@ -243,7 +242,7 @@ func (kl *Kubelet) furnish(pod *corev1.Pod, sandbox *containerd.Sandbox, hostPat
 	kl.writeVolumes(pod)
 }
 
-// hasOwnFiles reports whether a pod has a volume from the API besides that of its ServiceAccount.
+// hasCustomAPIVolumes reports whether a pod has an API volume other than its ServiceAccount token volume.
 func hasOwnFiles(pod *corev1.Pod) bool {
 	for i := range pod.Spec.Volumes {
 		if v := &pod.Spec.Volumes[i]; fromAPI(v) && !strings.HasPrefix(v.Name, "kube-api-access-") {
@@ -253,25 +252,25 @@ func hasOwnFiles(pod *corev1.Pod) bool {
 	return false
 }
 
-// followsFiles reports whether the syncs of a pod are to keep its volumes up to date. To save requests, they do not for
-// the add-ons and for unknown images, until a command runs there.
+// needsVolumeRefresh reports whether pod syncs must keep the pod's volumes up to date. To save requests, add-ons and
+// unknown images are skipped until a command runs in them.
 func followsFiles(pod *corev1.Pod, status containerd.PodStatus) bool {
 	return hasOwnFiles(pod) && slices.ContainsFunc(status.Containers, func(c *containerd.Container) bool {
 		return c.Unpacked() || c.Known() && pod.Namespace != metav1.NamespaceSystem
 	})
 }
 
-// refreshFiles reads a pod's ConfigMaps and Secrets again, and writes its volumes. The real kubelet watches them, so
-// the pod's worker does not wait for the answers.
+// refreshFiles fetches a pod's ConfigMaps and Secrets again and rewrites its volumes. It runs in the background,
+// because the real kubelet uses watches and its pod worker never waits for them.
 func (kl *Kubelet) refreshFiles(pod *corev1.Pod) {
 	kl.scope.Go("volumes", func(p *sim.Proc) {
-		for _, held := range kl.sources { // any order: each is another object
+		for _, held := range kl.sources { // any order: each cache entry is marked independently
 			if slices.Contains(held.pods, pod.UID) {
 				held.stale = true
 			}
 		}
 		for i := range pod.Spec.Volumes {
-			_ = kl.missingObject(p, pod, &pod.Spec.Volumes[i]) // the cache keeps what cannot be read
+			_ = kl.missingObject(p, pod, &pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
 		}
 		if w := kl.workers.get(pod.UID); w != nil && w.mounted {
 			kl.writeVolumes(pod)
@@ -279,7 +278,7 @@ func (kl *Kubelet) refreshFiles(pod *corev1.Pod) {
 	})
 }
 
-// removeFiles removes what lies in the volumes of a pod that go with it.
+// removeFiles deletes the contents of the volumes that share a pod's lifetime.
 func (kl *Kubelet) removeFiles(pod *corev1.Pod) {
 	dir := podDir(pod)
 	if len(kl.machine.Disk().List(dir)) > 0 || slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {

@@ -10,20 +10,20 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models kube-proxy's configuration file (staging/src/k8s.io/kube-proxy/config/v1alpha1, v1.36): where the kubeconfig
-// lies, and how often rules may be written. In a pod both files are on its volumes, and it is its ServiceAccount.
-// Leaves out: all other fields, changes while it runs.
+// Models kube-proxy's configuration file (staging/src/k8s.io/kube-proxy/config/v1alpha1, v1.36): the path of the
+// kubeconfig and the minimum sync period. In a pod, both files come from its volumes, and kube-proxy authenticates as
+// its ServiceAccount. Leaves out: all other fields, and reloading the file at run time.
 
-// serviceAccount is whom the token of kubeadm's DaemonSet is of.
+// serviceAccountUser is the user that the pods of kubeadm's kube-proxy DaemonSet authenticate as.
 const serviceAccount = "system:serviceaccount:kube-system:kube-proxy"
 
-// settings are what counts of flags and file.
+// settings holds the effective values from the flags and the configuration file.
 type settings struct {
 	kubeconfig string
 	minSync    time.Duration
 }
 
-// configuration is a KubeProxyConfiguration.
+// configuration is the subset of KubeProxyConfiguration that ksim reads.
 type configuration struct {
 	Kind             string `json:"kind"`
 	ClientConnection struct {
@@ -34,7 +34,8 @@ type configuration struct {
 	} `json:"iptables"`
 }
 
-// read takes the settings from a file, which count and flags do not. Errors: no such file, not of that kind.
+// readFile loads the settings from a configuration file, which overrides the flags. It fails if the file is missing or
+// has the wrong kind.
 func (s *settings) read(p *hardware.Process, path string) error {
 	text, err := p.Machine().Disk().ReadFile(p.HostPath(path))
 	if err != nil {
@@ -48,7 +49,7 @@ func (s *settings) read(p *hardware.Process, path string) error {
 		return fmt.Errorf("no kind %q is registered for version \"kubeproxy.config.k8s.io/v1alpha1\"", c.Kind)
 	}
 	s.kubeconfig = c.ClientConnection.Kubeconfig
-	if c.IPTables.MinSyncPeriod.Duration > 0 { // 0 leaves it to the default
+	if c.IPTables.MinSyncPeriod.Duration > 0 { // 0 means the default
 		s.minSync = c.IPTables.MinSyncPeriod.Duration
 	}
 	return nil

@@ -1,15 +1,15 @@
-// Package kubeproxy models kube-proxy: the agent that writes a node's rules for Services from what the API tells it,
-// and the node's kernel, which follows them.
+// Package kubeproxy models kube-proxy, the agent that programs a node's Service rules from the API, and the node's
+// kernel, which applies those rules.
 //
-// Models kube-proxy in iptables mode (cmd/kube-proxy, pkg/proxy/iptables/proxier.go, pkg/proxy/runner, v1.36):
-// informers of Services and EndpointSlices (Endpoints in older releases), rules written at most once a second, and
-// kept by the machine's kernel when the process ends. It is a service of the machine, or runs in a pod of kubeadm's
-// DaemonSet. Leaves out: other modes, load balancers' addresses, the full resync, writes that fail, metrics.
+// Models kube-proxy in iptables mode (cmd/kube-proxy, pkg/proxy/iptables/proxier.go, pkg/proxy/runner, v1.36): it
+// watches Services and EndpointSlices (Endpoints in older releases) and syncs the rules at most once per second, and
+// the kernel keeps the rules after the process exits. It runs as a systemd service or in a pod of kubeadm's DaemonSet.
+// Leaves out: other proxy modes, load balancer addresses, the periodic full resync, failed syncs and metrics.
 //
-// What always holds: nothing is written before both caches are filled; rules outlive the process and the API's
-// absence, so they grow stale; they do not outlive the machine's boot.
+// No rules are written until both informers have synced. Rules survive the process and API outages, so they can become
+// stale, but they do not survive a reboot.
 //
-// It is driven by callbacks in its process's scope; the rules are looked at by whoever dials.
+// The proxy is driven by callbacks in its process's scope. The rules are evaluated whenever a process dials an address.
 //
 // Start reading at Main, then Rule, then Table.
 package kubeproxy

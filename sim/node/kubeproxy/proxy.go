@@ -14,16 +14,17 @@ import (
 )
 
 const (
-	// syncTime is how long it takes to write the rules. chosen: iptables-restore with the few rules of a small cluster.
+	// syncDuration is how long writing the rules takes. An estimate for iptables-restore with the few rules of a small
+	// cluster; not measured.
 	syncTime = 40 * time.Millisecond
-	// healthPort is --healthz-port's default.
+	// 10256: the default of --healthz-port.
 	healthPort = 10256
-	// staleAfter: /healthz fails when an update has been pending for twice the sync period of 30 s
+	// staleAfter is how long an update may be pending before /healthz fails: twice the sync period of 30s
 	// (pkg/proxy/healthcheck/proxy_health.go).
 	staleAfter = time.Minute
 )
 
-// Options says for which machine and release a proxy runs.
+// Options specify the rule table and the Kubernetes release of a proxy.
 type Options struct {
 	Table   *Table
 	Release *api.Release
@@ -32,32 +33,33 @@ type Options struct {
 type proxy struct {
 	options   Options
 	scope     *sim.Scope
-	minSync   time.Duration // between the end of a write and the beginning of the next
+	minSync   time.Duration // the minimum time from the end of one sync to the start of the next
 	services  *controlplane.Informer[*corev1.Service]
-	slices    *controlplane.Informer[*discoveryv1.EndpointSlice] // nil: endpoints
+	slices    *controlplane.Informer[*discoveryv1.EndpointSlice] // nil in releases that use Endpoints
 	byService *controlplane.Index[*discoveryv1.EndpointSlice]
 	endpoints *controlplane.Informer[*corev1.Endpoints]
 	pending   sim.Timer
-	asked     sim.Time // when the write that is pending was asked for
-	written   sim.Time // when the last write was over
-	paidTo    sim.Time // of the bucket of writes that need not wait, in releases that have one
-	ever      bool     // rules were written by this process
+	asked     sim.Time // when the pending sync was requested
+	written   sim.Time // when the last sync finished
+	paidTo    sim.Time // when the burst token bucket will be full again, in releases that have one
+	ever      bool     // this process has written the rules at least once
 	known     knownRules
 }
 
-// Main runs kube-proxy; argv has no program name. Exit status 1: wrong flags, no kubeconfig, its health port in use.
+// Main runs kube-proxy. argv excludes the program name. The process exits with status 1 if its flags are invalid, its
+// kubeconfig is missing or its health port is in use.
 func Main(p *hardware.Process, argv []string, options Options) {
-	// One set of flags parses the arguments of all machines: to declare them costs more than to use them.
+	// All machines share one flag set, because declaring the flags costs more than parsing them.
 	f := p.Kernel().Memo(flagMemo{}, func() any { return FlagSet() }).(*controlplane.Flags)
-	_ = f.Lookup("kubeconfig").Value.Set("")   // cannot fail: a string
-	_ = f.Lookup("config").Value.Set("")       // nor this: a string, too
-	_ = f.Lookup(minSyncFlag).Value.Set(unset) // nor this: a duration
+	_ = f.Lookup("kubeconfig").Value.Set("")   // setting a string flag cannot fail
+	_ = f.Lookup("config").Value.Set("")       // setting a string flag cannot fail
+	_ = f.Lookup(minSyncFlag).Value.Set(unset) // cannot fail: the value is a valid duration
 	if !f.ParseOrExit(p, argv) {
 		return
 	}
 	settings := settings{kubeconfig: f.Lookup("kubeconfig").Value.String(), minSync: options.Release.ProxyMinSyncPeriod}
 	if given := f.Lookup(minSyncFlag).Value.String(); given != unset {
-		settings.minSync, _ = time.ParseDuration(given) // cannot fail: a duration's own words
+		settings.minSync, _ = time.ParseDuration(given) // cannot fail: the text was formatted from a duration
 	}
 	if path := f.Lookup("config").Value.String(); path != "" {
 		if err := settings.read(p, path); err != nil {
@@ -104,7 +106,7 @@ type (
 
 const (
 	minSyncFlag = "iptables-min-sync-period"
-	unset       = "-1ns" // of that flag: the release's default counts
+	unset       = "-1ns" // sentinel value for the minimum sync period flag: use the release's default
 )
 
 // FlagSet declares kube-proxy's flags (cmd/kube-proxy/app/options.go, v1.36).
@@ -122,7 +124,7 @@ func FlagSet() *controlplane.Flags {
 	return f
 }
 
-// watch starts an informer whose every change asks for a write.
+// watch starts an informer that requests a sync on every change.
 func watch[T api.Object](x *proxy, informer *controlplane.Informer[T]) {
 	informer.Handle(controlplane.Handler[T]{
 		OnAdd:    func(T) { x.ask() },
@@ -138,7 +140,7 @@ func (x *proxy) synced() bool {
 		(x.endpoints == nil || x.endpoints.HasSynced())
 }
 
-// ask has the rules written as soon as they may be.
+// requestSync schedules a sync of the rules as soon as the rate limit allows.
 func (x *proxy) ask() {
 	if !x.synced() {
 		return
@@ -152,8 +154,9 @@ func (x *proxy) ask() {
 	x.pending = x.scope.After(max(0, x.mayWrite().Sub(now)), "syncProxyRules", x.write)
 }
 
-// mayWrite returns when the next write may begin: minSync after the end of the last; in releases up to v1.33 at once if
-// the bucket of two, which gets one back a minSync, is not empty (pkg/util/async/bounded_frequency_runner.go).
+// nextSyncAllowed returns when the next sync may start, which is minSync after the end of the previous one. Up to v1.33
+// it may start immediately if a token is left in a bucket of two, which regains one token per minSync
+// (pkg/util/async/bounded_frequency_runner.go).
 func (x *proxy) mayWrite() sim.Time {
 	switch {
 	case !x.ever:
@@ -171,7 +174,7 @@ func (x *proxy) health() error {
 	return nil
 }
 
-// write is syncProxyRules: the kernel's rules become those of the caches.
+// syncProxyRules rebuilds the kernel's rules from the informer caches, like the upstream method of the same name.
 func (x *proxy) write() {
 	rules := map[string]Rule{}
 	for _, service := range x.services.List() {
@@ -190,7 +193,7 @@ func (x *proxy) write() {
 	x.options.Table.write(rules, x.begin())
 }
 
-// begin notes that a write begins now and returns when it is over.
+// beginSync records that a sync starts now, and returns when it will finish.
 func (x *proxy) begin() sim.Time {
 	now := x.scope.Now()
 	x.paidTo = max(x.paidTo, now).Add(x.minSync)

@@ -16,7 +16,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// newProxy makes a proxy of a release on a machine that is up, without informers.
+// newProxy returns a proxy without informers for the given minor release, on a running machine.
 func newProxy(t *testing.T, minor int) (*proxy, *hardware.Machine) {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
@@ -30,7 +30,7 @@ func newProxy(t *testing.T, minor int) (*proxy, *hardware.Machine) {
 	return x, m
 }
 
-// Changes come at 0, 0.1, 0.2 and 0.3 s and every 0.1 s from then on: the rules are written as soon as they may be.
+// Changes arrive every 0.1s, and the rules are written as soon as the rate limit allows.
 func TestRulesAreWrittenAtMostOnceASecond(t *testing.T) {
 	writes := func(minor int) (times []time.Duration) {
 		x, m := newProxy(t, minor)
@@ -83,7 +83,8 @@ func sliceOf(ends ...end) []*discoveryv1.EndpointSlice {
 	return []*discoveryv1.EndpointSlice{s}
 }
 
-// try lets a machine of a release follow the rule of a Service, and says where connections to it go.
+// sampleConnections installs a Service's rule on a machine and opens 3000 connections. It returns the count per
+// endpoint and the last verdict.
 func try(t *testing.T, minor int, s *corev1.Service, slices []*discoveryv1.EndpointSlice) (map[string]int,
 	hardware.Verdict) {
 	x, m := newProxy(t, minor)

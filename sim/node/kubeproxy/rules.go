@@ -12,32 +12,32 @@ import (
 	"ksim/sim/api"
 )
 
-// Models how kube-proxy makes rules of a Service and its endpoints (pkg/proxy/topology.go, serviceport.go, v1.36):
-// what is ready, else what terminates and still serves; internalTrafficPolicy and session affinity by client address.
-// Leaves out: topology hints and trafficDistribution, addresses other than the cluster IP and the nodes', the label
-// service.kubernetes.io/service-proxy-name.
+// Models how kube-proxy builds rules from a Service and its endpoints (pkg/proxy/topology.go, serviceport.go, v1.36):
+// it uses ready endpoints, or else terminating ones that still serve, and supports internalTrafficPolicy and session
+// affinity by client IP. Leaves out: topology hints and trafficDistribution, addresses other than the cluster IP and
+// node addresses, and the service.kubernetes.io/service-proxy-name label.
 
-// Rule is the rule of one port of one Service.
+// Rule describes how traffic to one port of a Service is routed.
 type Rule struct {
-	Name      string        // default/web:http
-	ClusterIP string        // with the port: 10.96.0.1:443; of another protocol than TCP: UDP/10.96.0.10:53
-	Endpoints []string      // address:port, sorted
-	Revision  int64         // of what it was made of, the newest: an object's resourceVersion
-	Affinity  time.Duration // how long a client stays with an endpoint after its last connection; 0: not at all
-	Local     []Local       // nil: internalTrafficPolicy is Cluster
-	// NodePort is the port at which every node takes connections for this one, too; 0: none. Outside says where those may
-	// go that come from outside; nil: anywhere (externalTrafficPolicy Cluster).
+	Name      string        // the Service port's name, such as default/web:http
+	ClusterIP string        // the cluster IP and port, such as 10.96.0.1:443, with a prefix for protocols other than TCP, as in UDP/10.96.0.10:53
+	Endpoints []string      // the endpoints as address:port, sorted
+	Revision  int64         // the highest resourceVersion among the objects that the rule was built from
+	Affinity  time.Duration // how long a client sticks to an endpoint after its last connection; 0 disables session affinity
+	Local     []Local       // the endpoints with their nodes if internalTrafficPolicy is Local; nil otherwise
+	// NodePort is the port on which every node accepts connections for this Service port, or 0. ExternalLocal lists the
+	// endpoints with their nodes if externalTrafficPolicy is Local, and is nil if it is Cluster.
 	NodePort int
 	Outside  []Local
 }
 
-// Local is an endpoint with its node, for a Service whose internalTrafficPolicy is Local.
+// LocalEndpoint is an endpoint together with its node, for a Service whose traffic policy is Local.
 type Local struct {
 	Endpoint, Node string
-	leaving        bool // it terminates and still serves
+	leaving        bool // the endpoint is terminating but still serving
 }
 
-// onNode returns the endpoints that a node may use.
+// endpointsOnNode returns the ready endpoints on a node or, if there are none, its terminating ones.
 func onNode(list []Local, node string) []string {
 	var ready, leaving []string
 	for _, l := range list {
@@ -55,20 +55,20 @@ func onNode(list []Local, node string) []string {
 	return ready
 }
 
-// knownRules are the rules that the proxies of a simulation have made, by port: hundreds make the same ones of the same
-// objects. Nobody changes a rule.
+// ruleCache holds the rules that a simulation's proxies have built, by Service port. Hundreds of proxies build the same
+// rules from the same objects, and rules are immutable, so they can be shared.
 type knownRules map[portName]*madeRule
 
 type portName struct{ namespace, service, port string }
 
-// madeRule is a rule with what it was made of.
+// cachedRule is a rule together with the objects that it was built from.
 type madeRule struct {
 	service *corev1.Service
 	slices  []*discoveryv1.EndpointSlice
 	rule    Rule
 }
 
-// rule returns the rule of one port of a Service.
+// rule returns the rule for one port of a Service.
 func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 	endpoints []*discoveryv1.EndpointSlice) Rule {
 	name := portName{service.Namespace, service.Name, port.Name}
@@ -107,8 +107,8 @@ func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 	return rule
 }
 
-// addBackends adds where one port of a Service leads: to what is ready, or, if nothing is, to what is terminating but
-// still serves. It returns them with their nodes, if that is wanted.
+// addBackends adds a Service port's ready endpoints to the rule or, if none is ready, the terminating ones that still
+// serve. If wantLocal is set, it also returns the endpoints with their nodes.
 func (x *proxy) addBackends(rule *Rule, endpoints []*discoveryv1.EndpointSlice, port string, wantLocal bool) []Local {
 	var leaving []string
 	local := []Local{}
@@ -157,7 +157,7 @@ func portOf(ports []discoveryv1.EndpointPort, name string) (number int32, ok boo
 	return 0, false
 }
 
-// addOldBackends reads Endpoints, as releases before EndpointSlices do.
+// addLegacyBackends adds endpoints from the Endpoints object, as releases before EndpointSlices do.
 func (x *proxy) addOldBackends(rule *Rule, service *corev1.Service, port string) {
 	endpoints, ok := x.endpoints.Named(service.Namespace, service.Name)
 	if !ok {

@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// Models how iptables-save shows the rules of kube-proxy (pkg/proxy/iptables/proxier.go, v1.36), with the real names of
-// their chains. Leaves out: the rules for masquerading, forwarding, session affinity and external traffic policies.
+// Models the iptables-save output for kube-proxy's rules (pkg/proxy/iptables/proxier.go, v1.36), with the real chain
+// names. Leaves out: the rules for masquerading, forwarding, session affinity and external traffic policies.
 
-// Save returns one of the kernel's tables, filter or nat, as iptables-save prints it.
+// Save renders one of the kernel's tables, filter or nat, in the format of iptables-save.
 func (t *Table) Save(table string) string {
 	t.look()
 	chains, hooks := []string{"KUBE-SERVICES"}, []string{"FORWARD", "OUTPUT"}
@@ -22,7 +22,7 @@ func (t *Table) Save(table string) string {
 		chains, hooks = append(chains, "KUBE-NODEPORTS"), []string{"PREROUTING", "OUTPUT"}
 		builtIn = []string{"PREROUTING", "INPUT", "OUTPUT", "POSTROUTING"}
 	}
-	rules := map[string][]string{} // by chain
+	rules := map[string][]string{} // the rule lines, by chain
 	add := func(chain, format string, args ...any) {
 		chains = append(chains, chain)
 		rules[chain] = append(rules[chain], fmt.Sprintf(format, args...))
@@ -34,7 +34,7 @@ func (t *Table) Save(table string) string {
 		add("KUBE-SERVICES", `-m comment --comment "kubernetes service nodeports; NOTE: this must be the last rule in `+
 			`this chain" -m addrtype --dst-type LOCAL -j KUBE-NODEPORTS`)
 	}
-	if t.rules == nil { // kube-proxy has not written anything since the boot
+	if t.rules == nil { // kube-proxy has not written any rules since the machine booted
 		chains, hooks = nil, nil
 	}
 	slices.Sort(chains)
@@ -58,7 +58,7 @@ func (t *Table) Save(table string) string {
 	return b.String() + "COMMIT\n"
 }
 
-// describe adds the lines of one port of a Service to the table nat, or to the table filter.
+// renderRule adds the lines for one Service port to the nat or the filter table.
 func (t *Table) describe(r Rule, nat bool, add func(chain, format string, args ...any)) {
 	cut := strings.IndexByte(r.ClusterIP, '/') + 1
 	protocol := cmp.Or(strings.ToLower(strings.TrimSuffix(r.ClusterIP[:cut], "/")), "tcp")
@@ -87,7 +87,7 @@ func (t *Table) describe(r Rule, nat bool, add func(chain, format string, args .
 	}
 	for i, endpoint := range endpoints {
 		chain, chance := chainName("SEP", r.Name+protocol+endpoint), ""
-		if left := int64(len(endpoints) - i); left > 1 { // the kernel keeps it in 31 bits
+		if left := int64(len(endpoints) - i); left > 1 { // the kernel stores the probability in 31 bits
 			bits := (1<<31 + left/2) / left
 			chance = fmt.Sprintf(" -m statistic --mode random --probability 0.%011d", (bits*48828125+1<<19)>>20)
 		}
@@ -96,7 +96,7 @@ func (t *Table) describe(r Rule, nat bool, add func(chain, format string, args .
 	}
 }
 
-// chainName makes the name of a chain from a hash, as portProtoHash does.
+// chainName derives a chain name from a hash, as upstream's portProtoHash does.
 func chainName(kind, of string) string {
 	sum := sha256.Sum256([]byte(of))
 	return "KUBE-" + kind + "-" + base32.StdEncoding.EncodeToString(sum[:])[:16]

@@ -8,32 +8,33 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the rules that kube-proxy writes as the Linux kernel follows them (pkg/proxy/iptables/proxier.go, v1.36): an
-// endpoint drawn for each new connection and kept for all its packets (netfilter's nat table, modules statistic and
-// recent); REJECT without endpoints, DROP without local ones. Leaves out: IPVS and nftables, conntrack's limits and
-// time-outs.
+// Models how the Linux kernel applies kube-proxy's rules (pkg/proxy/iptables/proxier.go, v1.36): each new connection is
+// assigned a random endpoint and keeps it for all its packets (netfilter's nat table with the statistic and recent
+// modules). Connections are rejected if there are no endpoints, and dropped if there are no local ones. Leaves out:
+// IPVS and nftables, and conntrack limits and timeouts.
 
-// Table is what a machine's kernel has been told: where packets for the ports of Services go. Make one per machine; a
-// boot empties it.
+// Table holds the Service rules in a machine's kernel, which route packets for Service ports. Create one per machine.
+// It is cleared on every boot.
 type Table struct {
 	machine *hardware.Machine
 	kernel  *sim.Kernel
-	random  *sim.Stream // nil: nothing was drawn yet
+	random  *sim.Stream // created on first use
 	rules   map[string]Rule
-	ports   map[int]string // the rules of node ports
+	ports   map[int]string // maps a node port to the key of its rule
 	since   sim.Time
-	next    map[string]Rule // being written until nextAt; nil: nothing is
+	next    map[string]Rule // the rules being written, which take effect at pendingAt; nil if there are none
 	nextAt  sim.Time
-	clients map[string]client // of Services with session affinity, by cluster IP
+	clients map[string]client // session affinity state, by cluster IP
 }
 
-// client is where the machine's own connections to a Service went last.
+// affinityEntry records the endpoint and time of the machine's last connection to a Service.
 type client struct {
 	endpoint string
 	last     sim.Time
 }
 
-// NewTable makes the empty table of a machine that is cleared at every boot, and has the machine follow it.
+// NewTable creates an empty table for a machine and routes the machine's connections through it. The table is cleared
+// on every boot.
 func NewTable(m *hardware.Machine) *Table {
 	t := &Table{machine: m, kernel: m.Datacenter().Kernel()}
 	m.OnBoot(func() {
@@ -48,20 +49,20 @@ func NewTable(m *hardware.Machine) *Table {
 	return t
 }
 
-// write has the rules replaced at a time to come: iptables-restore commits them all at once.
+// write schedules the rules to be replaced at the given time. Like iptables-restore, it commits them atomically.
 func (t *Table) write(rules map[string]Rule, at sim.Time) {
 	t.look()
 	t.next, t.nextAt = rules, at
 }
 
-// look makes what has been written meanwhile the rules.
+// commitPending activates the pending rules if their write has finished.
 func (t *Table) look() {
 	if t.next != nil && t.kernel.Now() >= t.nextAt {
 		t.rules = t.next
 		t.since = t.nextAt
 		t.next = nil
 		t.ports = nil
-		for address, rule := range t.rules { // any order: a port has one Service
+		for address, rule := range t.rules { // any order: each node port belongs to exactly one Service
 			if rule.NodePort != 0 {
 				if t.ports == nil {
 					t.ports = map[int]string{}
@@ -79,20 +80,20 @@ func (t *Table) Lookup(address string) (Rule, bool) {
 	return rule, ok
 }
 
-// Len returns how many rules there are.
+// Len returns the number of rules.
 func (t *Table) Len() int {
 	t.look()
 	return len(t.rules)
 }
 
-// Written returns when the rules were last written.
+// LastSync returns when the current rules took effect.
 func (t *Table) Written() sim.Time {
 	t.look()
 	return t.since
 }
 
-// Translate is what becomes of a new connection of the machine's, or of one that enters the cluster there. What follows
-// has the write for a cause that the rule was made of.
+// Translate applies the rules to a new connection that starts on this machine or enters the cluster through it. The
+// write that the rule was built from becomes the cause of subsequent events.
 func (t *Table) Translate(host string, port int) (to string, verdict hardware.Verdict) {
 	address := host + ":" + strconv.Itoa(port)
 	rule, ok := t.Lookup(address)
@@ -113,7 +114,7 @@ func (t *Table) Translate(host string, port int) (to string, verdict hardware.Ve
 	return t.pick(&rule, endpoints), hardware.Translated
 }
 
-// translateUDP is Translate for a datagram. It follows its flow as long as the rule has that endpoint.
+// translateUDP is like Translate, but for datagrams. A flow keeps its endpoint as long as the rule contains it.
 func (t *Table) translateUDP(host string, port int, flow string) (to string, verdict hardware.Verdict) {
 	if rule, _ := t.Lookup("UDP/" + host + ":" + strconv.Itoa(port)); slices.Contains(rule.Endpoints, flow) {
 		return flow, hardware.Translated
@@ -121,7 +122,7 @@ func (t *Table) translateUDP(host string, port int, flow string) (to string, ver
 	return t.Translate("UDP/"+host, port)
 }
 
-// arriving is what becomes of a connection to a port of the machine.
+// translateNodePort applies the rules to an incoming connection to one of the machine's ports.
 func (t *Table) arriving(port int) (to string, verdict hardware.Verdict) {
 	t.look()
 	address, ok := t.ports[port]
@@ -143,7 +144,7 @@ func (t *Table) arriving(port int) (to string, verdict hardware.Verdict) {
 	return t.pick(&rule, endpoints), hardware.Translated
 }
 
-// pick chooses an endpoint: the last one while affinity lasts, else by chance.
+// pick chooses an endpoint: the previous one while session affinity lasts, and otherwise a random one.
 func (t *Table) pick(rule *Rule, endpoints []string) string {
 	now := t.kernel.Now()
 	if rule.Affinity > 0 {

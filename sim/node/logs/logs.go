@@ -1,11 +1,9 @@
-// Package logs has what the programs of a cluster have written to their logs, as journalctl, crictl and kubectl show
-// them.
+// Package logs builds the logs of a cluster's programs, as journalctl, crictl and kubectl show them.
 //
-// It takes the lines that a program has written itself, which is all for etcd, keepalived and kube-vip, and for the
-// others makes more of the trace.
-// Leaves out: what components log of heartbeats and of events of the API.
+// For etcd, keepalived and kube-vip, a log consists only of the lines that the program wrote. For other programs, more
+// lines are derived from the trace. Log lines about heartbeats and Kubernetes Events are left out.
 //
-// It is driven by calls. Start reading at Of.
+// Logs are built on demand. Start reading at ForComponent.
 package logs
 
 import (
@@ -18,17 +16,17 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Line is a line of a process's log.
+// Line is one line of a process's log.
 type Line struct {
 	At   time.Time
-	PID  int // 0: of the one that ran then
+	PID  int // the writing process; 0 means whichever instance was running at the time
 	Text string
-	// Partial is set if the line has not ended: the next one continues it.
+	// Partial is set if the line has no newline yet, so the next Line continues it.
 	Partial bool
 }
 
-// Of returns what a component has logged on a machine within [from, to]: what it has written itself and, except for
-// those three, the events that it has reported, its writes and why it gave up, in the form of klog.
+// ForComponent returns a component's log on a machine within [from, to]. It contains the component's own output and,
+// except for etcd, keepalived and kube-vip, its trace events, API writes and fatal errors in klog format.
 func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
 	var lines []Line
 	outputs := m.Outputs(component)
@@ -55,7 +53,7 @@ func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
 		switch message {
 		case "":
 			message = e.Reason + " " + kind
-		case "Its status.": // of a write
+		case "Its status.": // the trace message of a status write
 			message = e.Reason + " status of " + kind
 		}
 		lines = append(lines, Line{k.Wall(e.T), 0, fmt.Sprintf("%q %s=%q", message, kind, name), false})
@@ -70,8 +68,8 @@ func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
 	return lines
 }
 
-// lastWords words why a component ended: what is wrong with its flags stands there plainly, all else as an error of
-// klog (component-base/cli/run.go, v1.23 to v1.36). HAProxy and nginx have no klog.
+// formatFatalError formats the reason why a component exited. Flag errors are printed as they are, and everything else
+// as a klog error (component-base/cli/run.go, v1.23 to v1.36). HAProxy and nginx do not use klog.
 func lastWords(why string) string {
 	if strings.HasPrefix(why, "Error: ") || strings.HasPrefix(why, "[ALERT]") || strings.HasPrefix(why, "nginx: ") {
 		return why

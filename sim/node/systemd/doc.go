@@ -1,14 +1,14 @@
-// Package systemd models the init of a machine: the services that start at boot, are restarted when they end, and are
-// stopped at shutdown.
+// Package systemd models a machine's init system: services start at boot, are restarted when they exit, and are stopped
+// at shutdown.
 //
 // Models systemd's service manager (systemd.service(5), systemd.unit(5), v252): ExecStart, Restart, RestartSec, the
-// start limit, TimeoutStopSec, enablement, and that a changed unit file counts only after daemon-reload. Leaves out:
-// ordering and dependencies between units, sockets, timers, cgroups, unit types other than services.
+// start limit, TimeoutStopSec, enabling units, and the need for daemon-reload after a unit file changes. Leaves out:
+// ordering and dependencies between units, sockets, timers, cgroups, and unit types other than services.
 //
-// What always holds: a service has at most one process; what an administrator stopped stays stopped until started or
-// the next boot; unit files are ordinary files of the machine.
+// A service has at most one process. A service that an administrator stopped stays stopped until it is started or the
+// machine reboots. Unit files are ordinary files on the machine's disk.
 //
-// It is driven by callbacks in the machine's scope.
+// The manager is driven by callbacks in the machine's scope.
 //
 // Start reading at Manager.
 package systemd

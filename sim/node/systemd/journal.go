@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// change is what systemd logs of a service.
+// journalEvent is the kind of service event that systemd logs.
 type change uint8
 
 const (
@@ -16,11 +16,11 @@ const (
 	exited
 	failed
 	restarts
-	unlocated // of the next two the description says what and why
+	unlocated // for this event and the next, the description holds the path and the error
 	unspawned
 )
 
-// entry is a line of the journal before somebody reads it.
+// journalEntry is a journal record that is formatted only when it is read.
 type entry struct {
 	at          time.Time
 	change      change
@@ -29,12 +29,12 @@ type entry struct {
 	pid, n      int
 }
 
-// Line is a line of the journal that systemd itself has written.
+// JournalLine is a journal line written by systemd itself.
 type Line struct {
-	At    time.Time // by the machine's clock
+	At    time.Time // the timestamp on the machine's clock
 	Unit  string
-	PID   int  // of the service's process then
-	Ended bool // that process has ended
+	PID   int  // the PID of the service's process at that time
+	Ended bool // the line reports that the process exited
 	Text  string
 }
 
@@ -42,7 +42,7 @@ func (s *Manager) note(c change, u *service, n int) {
 	s.journal = append(s.journal, entry{s.machine.Clock().Now(), c, u.name, u.file.description, u.pid, n})
 }
 
-// Journal returns what systemd has logged of its services, oldest first; it outlives reboots.
+// Journal returns systemd's log of service events, oldest first. The journal persists across reboots.
 func (s *Manager) Journal() []Line {
 	lines := make([]Line, 0, len(s.journal))
 	for i := range s.journal {
@@ -52,7 +52,7 @@ func (s *Manager) Journal() []Line {
 	return lines
 }
 
-// text words an entry as systemd 255 does (src/core/service.c, unit.c).
+// text formats an entry as systemd 255 does (src/core/service.c, unit.c).
 func (e *entry) text() string {
 	unit := e.unit + ".service"
 	switch e.change {
@@ -82,7 +82,7 @@ func (e *entry) text() string {
 	return unit + ": Failed with result '" + Result(e.n) + "'."
 }
 
-// Result is what systemd calls the end of a process with that exit status: signals are 129 to 159.
+// Result returns systemd's result name for a nonzero exit status: "signal" for 129 to 159, and "exit-code" otherwise.
 func Result(code int) string {
 	if code > 128 && code < 160 {
 		return "signal"
@@ -90,7 +90,7 @@ func Result(code int) string {
 	return "exit-code"
 }
 
-// ExitText words an exit status as systemd does: code=exited, status=1/FAILURE.
+// ExitText formats an exit status as systemd does, for example "code=exited, status=1/FAILURE".
 func ExitText(code int) string {
 	switch code {
 	case 0:

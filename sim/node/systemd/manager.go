@@ -13,34 +13,34 @@ import (
 	"ksim/sim/hardware"
 )
 
-// UnitDir is where unit files lie; packages bring drop-ins in packageDir.
+// UnitDir is the directory for unit files. Packages install their drop-ins in packageDir.
 const (
 	UnitDir    = "/etc/systemd/system"
 	packageDir = "/usr/lib/systemd/system"
 )
 
-// Program is an executable: what a process of that name does with its arguments, the program's name not among them.
+// Program is the main function of an executable. argv excludes the program name.
 type Program func(p *hardware.Process, argv []string)
 
-// Executables finds the program that a path of the machine's disk holds, when it is about to start. Errors: those of
-// execve(2): there is no such file, it may not be executed, it is no program.
+// ExecutableResolver returns the program stored at a path on the machine's disk. It is called at each start, and fails
+// like execve(2) if the file is missing, not executable or not a program.
 type Executables func(path string) (Program, error)
 
-// Manager is the init of one machine.
+// Manager is the service manager of one machine.
 type Manager struct {
 	machine  *hardware.Machine
 	programs Executables
 	loaded   map[string]*service
-	order    []string // as loaded
+	order    []string // service names in the order in which they were loaded
 	enabled  map[string]bool
-	usual    []string // services that started at the first boot
-	changed  func()   // is called when a service starts or ends
+	usual    []string // the services that were enabled at the first boot
+	changed  func()   // called when a service's process starts or exits
 	stopping bool
 	delay    *delay
 	journal  []entry
 }
 
-// delay is a process's inhibitor lock on shutdown (systemd-inhibit(1), mode delay).
+// inhibitorLock is a process's lock that delays shutdown (systemd-inhibit(1), mode delay).
 type delay struct {
 	process *hardware.Process
 	atMost  time.Duration
@@ -50,10 +50,10 @@ type delay struct {
 // State is the ActiveState of a service.
 type State string
 
-// The states.
+// The values of State.
 const (
 	Active       State = "active"
-	Activating   State = "activating" // waits for its restart
+	Activating   State = "activating" // the service is waiting to be restarted
 	Deactivating State = "deactivating"
 	Inactive     State = "inactive"
 	Failed       State = "failed"
@@ -64,20 +64,20 @@ type service struct {
 	file     *file
 	state    State
 	process  *hardware.Process
-	pid      int // of the last process
+	pid      int // the PID of the most recent process
 	argv     []string
-	image    hardware.Content // of the file that the process runs
+	image    hardware.Content // the content of the executable that the process runs
 	restart  sim.Timer
-	starts   []sim.Time // within the limit's interval
+	starts   []sim.Time // the start times within the start limit interval
 	restarts int
 	status   hardware.ExitStatus
-	since    sim.Time // 0: not since the machine was switched on
-	wanted   bool     // false: an administrator stopped it
+	since    sim.Time // when the current state was entered; 0 if unchanged since power-on
+	wanted   bool     // false if an administrator stopped the service
 	onStop   []func()
 }
 
-// Install makes a machine's init: at every boot the enabled services start. changed is called when a service's process
-// starts or ends.
+// Install creates a machine's service manager, which starts the enabled services at every boot. changed is called when
+// a service's process starts or exits.
 func Install(m *hardware.Machine, programs Executables, changed func()) *Manager {
 	s := &Manager{machine: m, programs: programs, changed: changed,
 		loaded: map[string]*service{}, enabled: map[string]bool{}}
@@ -86,10 +86,10 @@ func Install(m *hardware.Machine, programs Executables, changed func()) *Manager
 	return s
 }
 
-// Machine returns the machine.
+// Machine returns the machine that the manager runs on.
 func (s *Manager) Machine() *hardware.Machine { return s.machine }
 
-// Enable has a service start at every boot.
+// Enable makes a service start at every boot. It fails if the unit file is missing or invalid.
 func (s *Manager) Enable(name string) error {
 	if _, err := s.read(name); err != nil {
 		return err
@@ -98,13 +98,13 @@ func (s *Manager) Enable(name string) error {
 	return nil
 }
 
-// Disable ends Enable.
+// Disable keeps a service from starting at boot.
 func (s *Manager) Disable(name string) { delete(s.enabled, name) }
 
 // Enabled reports whether the service starts at boot.
 func (s *Manager) Enabled(name string) bool { return s.enabled[name] }
 
-// Missing returns the services without a process, of those that started at the first boot.
+// StoppedServices returns the services that were enabled at the first boot but currently have no process.
 func (s *Manager) Missing() []string {
 	if s.stopping || !s.machine.Booted() {
 		return nil
@@ -123,12 +123,12 @@ func (s *Manager) boot() {
 	s.loaded, s.order = map[string]*service{}, nil
 	for _, p := range s.machine.Disk().List(UnitDir) {
 		if name, isService := strings.CutSuffix(path.Base(p), ".service"); isService && s.enabled[name] {
-			_ = s.Start(name) // a broken unit file: the service does not start, as on a real machine
+			_ = s.Start(name) // as on a real machine, a service with a broken unit file simply does not start
 		}
 	}
 }
 
-// read parses the service's unit file.
+// read loads and parses a service's unit file.
 func (s *Manager) read(name string) (*file, error) {
 	text, err := s.text(name)
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *Manager) read(name string) (*file, error) {
 	return f, nil
 }
 
-// text returns the unit file with its drop-ins.
+// unitText returns a service's unit file concatenated with its drop-ins.
 func (s *Manager) text(name string) ([]byte, error) {
 	disk := s.machine.Disk()
 	text, err := disk.ReadFile(UnitDir + "/" + name + ".service")
@@ -161,8 +161,8 @@ func (s *Manager) text(name string) ([]byte, error) {
 	return text, nil
 }
 
-// DropIns lists the files that add to a unit, in the order of their names; an administrator's replaces the package's of
-// that name.
+// DropIns returns the paths of a unit's drop-in files, sorted by name. An administrator's file overrides a package's
+// file with the same name.
 func (s *Manager) DropIns(name string) []string {
 	disk := s.machine.Disk()
 	files := disk.List(UnitDir + "/" + name + ".service.d")
@@ -176,11 +176,11 @@ func (s *Manager) DropIns(name string) []string {
 	return files
 }
 
-// unitMemo is the key of the parsed unit files by their text: hundreds of machines have the same, and a file that was
-// parsed is only read.
+// unitMemo is the kernel memo key for the cache of parsed unit files, indexed by their text. Hundreds of machines have
+// the same files, and parsed files are read-only.
 type unitMemo struct{}
 
-// service returns the loaded service, loading it if its file is there.
+// service returns the named service, loading its unit file if necessary.
 func (s *Manager) service(name string) (*service, error) {
 	if u := s.loaded[name]; u != nil {
 		return u, nil
@@ -195,7 +195,7 @@ func (s *Manager) service(name string) (*service, error) {
 	return u, nil
 }
 
-// DaemonReload reads all unit files again.
+// DaemonReload rereads the unit files of all loaded services.
 func (s *Manager) DaemonReload() {
 	for _, name := range s.order {
 		if f, err := s.read(name); err == nil {
@@ -204,7 +204,7 @@ func (s *Manager) DaemonReload() {
 	}
 }
 
-// Start starts a service; starting one that runs does nothing.
+// Start starts a service. It does nothing if the service is already running.
 func (s *Manager) Start(name string) error {
 	u, err := s.service(name)
 	if err != nil {
@@ -219,7 +219,8 @@ func (s *Manager) Start(name string) error {
 	return nil
 }
 
-// Stop sends SIGTERM, and SIGKILL after TimeoutStopSec; done (may be nil) is called once the process has ended.
+// Stop sends SIGTERM to a service, and SIGKILL after TimeoutStopSec. If done is not nil, it is called once the process
+// has exited.
 func (s *Manager) Stop(name string, done func()) error {
 	u, err := s.service(name)
 	if err != nil {
@@ -248,10 +249,10 @@ func (s *Manager) Stop(name string, done func()) error {
 	return nil
 }
 
-// Restart stops and starts a service; done (may be nil) is called when it has been started.
+// Restart stops a service and starts it again. If done is not nil, it is called after the start.
 func (s *Manager) Restart(name string, done func()) error {
 	return s.Stop(name, func() {
-		_ = s.Start(name) // cannot fail: Stop has loaded it
+		_ = s.Start(name) // cannot fail: Stop has already loaded the service
 		if done != nil {
 			done()
 		}
@@ -269,10 +270,10 @@ func (s *Manager) enter(u *service, state State) {
 	u.state, u.since = state, s.machine.Scope().Now()
 }
 
-// exitExec is EXIT_EXEC (systemd.exec(5)): the program could not be started.
+// exitExec is EXIT_EXEC (systemd.exec(5)), the exit status for a program that could not be executed.
 const exitExec = 203
 
-// run starts the service's process, unless it was started too often.
+// run starts the service's process, unless the start limit has been reached.
 func (s *Manager) run(u *service) {
 	scope := s.machine.Scope()
 	if u.file.limitWithin > 0 {
@@ -316,7 +317,7 @@ func (s *Manager) run(u *service) {
 	p.Wait(scope, func(status hardware.ExitStatus) { s.exited(u, status) })
 }
 
-// exited decides what follows the end of a service's process.
+// handleExit records the exit of a service's process and applies the restart policy.
 func (s *Manager) exited(u *service, status hardware.ExitStatus) {
 	u.process, u.status = nil, status
 	s.changed()
@@ -358,25 +359,25 @@ func (s *Manager) exited(u *service, status hardware.ExitStatus) {
 	})
 }
 
-// DelayShutdown has a clean shutdown wait, at most that long, until prepare has called done; it holds while the process
-// lives. One lock is held at a time: a machine has one kubelet.
+// DelayShutdown makes a clean shutdown wait until prepare calls done, for at most maxDelay. The lock is held while p is
+// alive. Only one lock is supported, because a machine has one kubelet.
 func (s *Manager) DelayShutdown(p *hardware.Process, atMost time.Duration, prepare func(done func())) {
 	s.delay = &delay{p, atMost, prepare}
 }
 
-// firstLine keeps a reason on one line.
+// firstLine returns the first line of text.
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(text, "\n")
 	return line
 }
 
-// afterRelease is the time from the release of the last inhibitor lock until processes get their SIGTERM: logind asks
-// systemd to reboot, which queues a job for each unit. Meanwhile the kubelet reports that its last pods have ended.
-// chosen.
+// inhibitorReleaseDelay is the time from the release of the last inhibitor lock until processes get SIGTERM, while
+// logind asks systemd to reboot and systemd queues a job for each unit. The kubelet reports its last pod exits in this
+// window. An estimate; not measured.
 const afterRelease = 100 * time.Millisecond
 
-// shutdown ends all processes of the machine as a clean stop does: SIGTERM to every one, SIGKILL after the default stop
-// time-out, then done.
+// shutdown stops all of the machine's processes with SIGTERM. It calls done when they have exited or the default stop
+// timeout has expired.
 func (s *Manager) shutdown(done func()) {
 	if d := s.delay; d != nil && d.process.Alive() && d.atMost > 0 {
 		s.delay = nil
@@ -416,6 +417,6 @@ func (s *Manager) shutdown(done func()) {
 		})
 		p.Signal(hardware.SIGTERM)
 	}
-	// 90 s: DefaultTimeoutStopSec, systemd-system.conf(5).
+	// 90s: DefaultTimeoutStopSec in systemd-system.conf(5).
 	scope.After(defaultStop, "DefaultTimeoutStopSec", finish)
 }

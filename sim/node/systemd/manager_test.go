@@ -11,7 +11,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// newMachine boots a machine whose service "job" runs a program that notes its starts and dies after life (0: never).
+// newMachine boots a machine with a service named "job". Its program records each start and exits after life, or never
+// if life is 0.
 func newMachine(t *testing.T, unitText string, life time.Duration) (*sim.Kernel, *Manager, *[]string) {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
@@ -68,11 +69,11 @@ func TestStoppedServiceStaysStoppedUntilTheNextBoot(t *testing.T) {
 }
 
 func TestServiceThatDoesNotStopIsKilledAfterItsTimeout(t *testing.T) {
-	for unit, want := range map[string]time.Duration{always: 91 * time.Second, // any order: independent
+	for unit, want := range map[string]time.Duration{always: 91 * time.Second, // any order: each test case is independent
 		always + "TimeoutStopSec=5\n": 6 * time.Second} {
 		k, s, _ := newMachine(t, unit, 0)
 		until(t, k, time.Second)
-		s.Machine().Processes()[0].OnTerm(func() {}) // deaf
+		s.Machine().Processes()[0].OnTerm(func() {}) // ignore SIGTERM
 		stopped := sim.Time(0)
 		require.NoError(t, s.Stop("job", func() { stopped = k.Now() }))
 		until(t, k, 10*time.Minute)
@@ -134,7 +135,7 @@ func TestShutdownTerminatesWhatRunsAndWaitsForItAtMost90Seconds(t *testing.T) {
 	k, s, _ := newMachine(t, always, 0)
 	until(t, k, time.Second)
 	off := sim.Time(0)
-	s.Machine().Processes()[0].OnTerm(func() {}) // deaf
+	s.Machine().Processes()[0].OnTerm(func() {}) // ignore SIGTERM
 	s.Machine().Shutdown(func() { off = k.Now() })
 	until(t, k, 10*time.Minute)
 	require.Equal(t, sim.Time(91*time.Second), off)

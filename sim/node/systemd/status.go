@@ -8,21 +8,21 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Status is what systemctl status knows of a service.
+// Status holds the information that systemctl status shows for a service.
 type Status struct {
 	Name, Description string
 	State             State
 	Enabled           bool
-	Process           *hardware.Process // nil: none
-	PID               int               // of the last process; 0: there was none since the boot
-	Argv              []string          // of the last process
+	Process           *hardware.Process // the running process; nil if there is none
+	PID               int               // the PID of the most recent process; 0 if there has been none since boot
+	Argv              []string          // the command line of the most recent process
 	Exit              hardware.ExitStatus
 	Restarts          int
 	Since             sim.Time
-	NeedsReload       bool // its file has changed since it was read
+	NeedsReload       bool // the unit file has changed since it was loaded
 }
 
-// Status returns a service's status. Errors: no such unit.
+// Status returns a service's status, or an error if the unit cannot be loaded.
 func (s *Manager) Status(name string) (Status, error) {
 	u, err := s.service(name)
 	if err != nil {
@@ -34,16 +34,16 @@ func (s *Manager) Status(name string) (Status, error) {
 		NeedsReload: err != nil || now != u.file}, nil
 }
 
-// image returns what lies at a path, nil if nothing does.
+// readExecutable returns the content of the file at path, or nil if there is none.
 func (s *Manager) image(path string) hardware.Content {
-	content, _ := s.machine.Disk().Read(path) // none is nil
+	content, _ := s.machine.Disk().Read(path) // content is nil if the file does not exist
 	return content
 }
 
-// Busy reports whether a service runs from the very file at a path, which cannot be written then (ETXTBSY); another one
-// may be moved into its place.
+// IsExecutableBusy reports whether a service is running the file at path. Such a file cannot be written (ETXTBSY), but
+// it can be replaced by a rename.
 func (s *Manager) Busy(path string) bool {
-	for _, u := range s.loaded { // any order: one is enough
+	for _, u := range s.loaded { // any order: any match gives the same result
 		if u.process != nil && u.argv[0] == path && u.image != nil && u.image == s.image(path) {
 			return true
 		}
@@ -51,7 +51,7 @@ func (s *Manager) Busy(path string) bool {
 	return false
 }
 
-// expand returns the command of a service with its variables filled in, $NAME and ${NAME}.
+// expandCommand returns a service's command line with $NAME and ${NAME} expanded.
 func (s *Manager) expand(f *file) []string {
 	if len(f.environments) == 0 && len(f.environmentFiles) == 0 {
 		return f.execStart
@@ -78,7 +78,7 @@ func (s *Manager) expand(f *file) []string {
 	var argv []string
 	for _, word := range f.execStart {
 		name, alone := strings.CutPrefix(word, "$")
-		if alone && !strings.HasPrefix(name, "{") { // $NAME alone becomes as many words as it has
+		if alone && !strings.HasPrefix(name, "{") { // a standalone $NAME is split into words
 			argv = append(argv, strings.Fields(values[name])...)
 			continue
 		}

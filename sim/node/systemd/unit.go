@@ -10,25 +10,25 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 )
 
-// defaultStop is DefaultTimeoutStopSec (systemd-system.conf(5)).
+// defaultStopTimeout is DefaultTimeoutStopSec (systemd-system.conf(5)).
 const defaultStop = 90 * time.Second
 
-// file is what a unit file says.
+// unitFile holds the settings parsed from a unit file.
 type file struct {
 	description  string
 	execStart    []string
-	restart      string // no | always | on-failure
+	restart      string // the restart policy: no, always or on-failure
 	restartAfter time.Duration
 	timeoutStop  time.Duration
 	limitBurst   int
 	limitWithin  time.Duration
 	environments []string
-	// environmentFiles are read at each start; one that begins with - may be missing.
+	// environmentFiles are read at each start. A file whose name starts with "-" is optional.
 	environmentFiles []string
 }
 
-// parse reads a unit file. Keys that do not decide what a service does here are left alone, as systemd leaves unknown
-// ones.
+// parseUnitFile parses a unit file. Keys that have no effect in the simulation are ignored, as systemd ignores unknown
+// keys.
 func parse(text []byte) (*file, error) {
 	options, err := unit.Deserialize(bytes.NewReader(text))
 	if err != nil {
@@ -36,17 +36,17 @@ func parse(text []byte) (*file, error) {
 	}
 	f := &file{
 		restart:      "no",
-		restartAfter: 100 * time.Millisecond, // systemd-system.conf(5): DefaultRestartSec
+		restartAfter: 100 * time.Millisecond, // DefaultRestartSec in systemd-system.conf(5)
 		timeoutStop:  defaultStop,
-		limitBurst:   5,                // DefaultStartLimitBurst
-		limitWithin:  10 * time.Second, // DefaultStartLimitIntervalSec
+		limitBurst:   5,                // systemd's DefaultStartLimitBurst
+		limitWithin:  10 * time.Second, // systemd's DefaultStartLimitIntervalSec
 	}
 	for _, o := range options {
 		var bad error
 		switch o.Name {
 		case "Description":
 			f.description = o.Value
-		case "ExecStart": // an empty one, in a drop-in, takes back those above it
+		case "ExecStart": // an empty ExecStart= in a drop-in resets the earlier ones
 			f.execStart = splitCommand(o.Value)
 		case "Environment":
 			f.environments = append(f.environments, splitCommand(o.Value)...)
@@ -73,7 +73,7 @@ func parse(text []byte) (*file, error) {
 	return f, nil
 }
 
-// span parses a time span (systemd.time(7)): a number of seconds, or a number with a unit.
+// parseTimeSpan parses a systemd time span (systemd.time(7)): a number of seconds, or a number with a unit.
 func span(text string) (time.Duration, error) {
 	if n, err := strconv.Atoi(text); err == nil {
 		return time.Duration(n) * time.Second, nil
@@ -81,8 +81,8 @@ func span(text string) (time.Duration, error) {
 	return time.ParseDuration(strings.Replace(text, "min", "m", 1))
 }
 
-// splitCommand splits a command line, or assignments, at blanks outside quotes; a backslash before a line end has been
-// folded by the parser, or stands as a word.
+// splitCommand splits a command line or a list of assignments at unquoted whitespace. Backslashes left over from line
+// continuations are dropped.
 func splitCommand(line string) []string {
 	var words []string
 	for line = strings.TrimSpace(line); line != ""; line = strings.TrimSpace(line) {

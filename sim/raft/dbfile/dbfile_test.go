@@ -18,7 +18,7 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// database has so many keys, with values from empty to several pages.
+// newTestDatabase returns a database with the given number of keys, whose values range from empty to several pages.
 func database(keys int) *raft.Database {
 	return raft.NewDatabase(sim.New(1), "3.6.5", func(yield func(string, []byte) bool) {
 		for i := 0; i < keys && yield(fmt.Sprint("/key/", i), bytes.Repeat([]byte{byte(i)}, i*i*37%9000)); i++ {
@@ -55,14 +55,14 @@ func requireSound(t *testing.T, db *bbolt.DB, keys int) {
 }
 
 func TestTheLibraryChecksAndChangesWhatIsWritten(t *testing.T) {
-	for _, keys := range []int{0, 1, 9, 500} { // 500 need two levels of branches
+	for _, keys := range []int{0, 1, 9, 500} { // 500 keys need two levels of branch pages
 		file := Write(database(keys), nil)
 		require.Equal(t, file, Write(database(keys), nil))
 		pages, hash := file[:len(file)-sha256.Size], file[len(file)-sha256.Size:]
 		require.Equal(t, sha256.Sum256(pages), [sha256.Size]byte(hash))
 		db := open(t, pages, 0)
 		requireSound(t, db, keys)
-		require.NoError(t, db.Update(func(tx *bbolt.Tx) error { // as a compaction does
+		require.NoError(t, db.Update(func(tx *bbolt.Tx) error { // delete most keys, as a compaction does
 			for i := 0; i < keys; i++ {
 				if i%7 != 0 {
 					require.NoError(t, tx.Bucket([]byte("key")).Delete(revisionKey(int64(i+2), 0)))
@@ -75,12 +75,12 @@ func TestTheLibraryChecksAndChangesWhatIsWritten(t *testing.T) {
 }
 
 func TestWhatTheLibraryHasWrittenIsRead(t *testing.T) {
-	for _, size := range []struct{ page, keys int }{{4096, 1}, {4096, 400}, {16384, 400}} { // one key is kept inline
+	for _, size := range []struct{ page, keys int }{{4096, 1}, {4096, 400}, {16384, 400}} { // a bucket with one key is stored inline
 		want, err := changes(Write(database(size.keys), nil))
 		require.NoError(t, err)
 		require.Len(t, want, size.keys)
 		db := open(t, nil, size.page)
-		for part := range slices.Chunk(want, 150) { // several transactions leave free pages, and two different headers
+		for part := range slices.Chunk(want, 150) { // several transactions leave free pages and two different headers
 			require.NoError(t, db.Update(func(tx *bbolt.Tx) error {
 				bucket, err := tx.CreateBucketIfNotExists([]byte("key"))
 				require.NoError(t, err)
@@ -102,7 +102,7 @@ func TestWhatTheLibraryHasWrittenIsRead(t *testing.T) {
 
 func TestAFileHasTheVersionsThatCompactionHasLeft(t *testing.T) {
 	store := mvcc.New()
-	for _, keys := range []string{"ab", "a", "c", "-c", "d", "d", "ab", "-a"} { // revisions 2 to 9
+	for _, keys := range []string{"ab", "a", "c", "-c", "d", "d", "ab", "-a"} { // these create revisions 2 to 9
 		txn := store.Write()
 		if keys[0] == '-' {
 			txn.DeleteRange([]byte(keys[1:]), nil)
@@ -157,9 +157,9 @@ func TestDamageIsNamed(t *testing.T) {
 	}
 }
 
-// sharingOneLeaf returns a file whose branch has the same empty leaf a hundred times.
+// fileWithSharedLeaf returns a file whose branch page refers to the same empty leaf 100 times.
 func sharingOneLeaf() []byte {
-	file := writePages(map[string][]record{"a": nil, "key": nil}) // their leaves are the pages 3 and 4
+	file := writePages(map[string][]record{"a": nil, "key": nil}) // the buckets' leaves are pages 3 and 4
 	w := &pageWriter{slices.Clone(file[:4*pageSize])}
 	w.node(branchPage, slices.Repeat([]record{{child: 3}}, 100))
 	return append(w.file, file[5*pageSize:]...)

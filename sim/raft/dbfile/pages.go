@@ -11,30 +11,30 @@ import (
 	"slices"
 )
 
-// The format of bbolt (internal/common/page.go and meta.go, v1.4). A file is a row of pages. The first two each have a
-// copy of the header, which names the root of a B+tree. That tree has a record for each bucket, which names the root of
-// the bucket's own tree. A node of a tree takes one page or several in a row: a pageHeader, an element for each record,
-// and then the keys and values.
+// The bbolt file format (internal/common/page.go and meta.go, v1.4). A file is a sequence of pages. The first two each
+// hold a copy of the file header, which points to the root of a B+tree. That tree has one record per bucket, which
+// points to the root of the bucket's own tree. A tree node occupies one or more consecutive pages: a pageHeader, one
+// element per record, and then the keys and values.
 
-// pageHeader begins each node, and each copy of the file's header.
+// pageHeader is at the start of each node and of each copy of the file header.
 type pageHeader struct {
 	ID       uint64
 	Type     uint16
-	Count    uint16 // of elements
-	Overflow uint32 // how many pages follow that belong to this one
+	Count    uint16 // number of elements
+	Overflow uint32 // number of additional pages that belong to this node
 }
 
-// fileHeader is what bbolt calls meta.
+// fileHeader is bbolt's meta structure.
 type fileHeader struct {
 	Magic, Version, PageSize, Flags uint32
 	Root, Sequence                  uint64
 	Freelist                        uint64
-	Pages                           uint64 // that are in use or free; the file may be longer
+	Pages                           uint64 // number of pages, used or free; the file may be longer
 	Transaction                     uint64
-	Checksum                        uint64 // FNV-1a of the fields before it
+	Checksum                        uint64 // FNV-1a hash of the preceding fields
 }
 
-// leafElement and branchElement say where a record is. Offset counts from the element's own beginning.
+// leafElement and branchElement locate a record within a node. Offset is relative to the start of the element.
 type (
 	leafElement   struct{ Flags, Offset, KeySize, ValueSize uint32 }
 	branchElement struct {
@@ -46,17 +46,17 @@ type (
 const (
 	magic         = 0xED0CDAED
 	formatVersion = 2
-	pageSize      = 4096 // of files that are written
+	pageSize      = 4096 // page size of the files that this package writes
 
 	pageHeaderSize, fileHeaderSize = 16, 64
 	elementSize                    = 16
-	bucketSize                     = 16 // the root of a bucket and its sequence
+	bucketSize                     = 16 // size of a bucket header: its root page and sequence number
 
 	branchPage, leafPage, headerPage, freelistPage = 0x01, 0x02, 0x04, 0x10
-	isBucket                                       = 0x01 // a flag of leaves' elements
+	isBucket                                       = 0x01 // marks a leaf element that holds a bucket
 )
 
-// record is an entry of a node: a key with a value in a leaf, the first key of a child in a branch.
+// record is an entry in a node: a key and value in a leaf, or a child and its first key in a branch.
 type record struct {
 	key, value []byte
 	flags      uint32
@@ -65,27 +65,27 @@ type record struct {
 
 func (r *record) size() int { return elementSize + len(r.key) + len(r.value) }
 
-// encode appends a struct of numbers.
+// encode appends the little-endian encoding of a fixed-size struct to b.
 func encode(b []byte, value any) []byte {
-	b, _ = binary.Append(b, binary.LittleEndian, value) // cannot fail: the sizes of all fields are fixed
+	b, _ = binary.Append(b, binary.LittleEndian, value) // cannot fail: all fields have a fixed size
 	return b
 }
 
-// decode reads a struct of numbers. It is zero if the bytes are too few.
+// decode decodes a little-endian, fixed-size struct. It returns the zero value if b is too short.
 func decode[T any](b []byte) (value T) {
-	_, _ = binary.Decode(b, binary.LittleEndian, &value) // an error leaves it as it is
+	_, _ = binary.Decode(b, binary.LittleEndian, &value) // on error, value stays zero
 	return value
 }
 
 func (h fileHeader) checksum() uint64 {
 	sum := fnv.New64a()
-	_, _ = sum.Write(encode(nil, h)[:fileHeaderSize-8]) // cannot fail: a hash
+	_, _ = sum.Write(encode(nil, h)[:fileHeaderSize-8]) // writing to a hash cannot fail
 	return sum.Sum64()
 }
 
-// writePages returns a file with these buckets. It sorts their records.
+// writePages returns a bbolt file that contains the given buckets. It sorts their records in place.
 func writePages(buckets map[string][]record) []byte {
-	const freelist = 2 // the page after the headers; no page is free
+	const freelist = 2 // the freelist page follows the two headers and is empty
 	w := &pageWriter{make([]byte, freelist*pageSize)}
 	w.node(freelistPage, nil)
 	var roots []record
@@ -111,9 +111,9 @@ type pageWriter struct{ file []byte }
 
 func (w *pageWriter) next() uint64 { return uint64(len(w.file) / pageSize) }
 
-// tree writes one level of a tree and the levels above it, and returns the root.
+// writeTree writes one level of a tree and all levels above it, and returns the root's page ID.
 func (w *pageWriter) tree(level uint16, records []record) uint64 {
-	const fewest = 2 // records of a node that is not a root: bbolt relies on that
+	const fewest = 2 // bbolt requires at least this many records in a non-root node
 	var children []record
 	first, size := 0, pageHeaderSize
 	for i := range records {
@@ -130,7 +130,7 @@ func (w *pageWriter) tree(level uint16, records []record) uint64 {
 	return w.tree(branchPage, append(children, record{key: records[first].key, child: last}))
 }
 
-// node writes a node, and returns its page.
+// writeNode writes a node and returns its page ID.
 func (w *pageWriter) node(level uint16, records []record) uint64 {
 	id, size := w.next(), pageHeaderSize
 	for i := range records {
@@ -154,21 +154,22 @@ func (w *pageWriter) node(level uint16, records []record) uint64 {
 	return id
 }
 
-// Limits of files that are read. chosen, all: far beyond what etcd writes. Its values have up to 1.5 MiB by default.
+// Sanity limits for files being read. They are set far above anything etcd writes; its values are at most 1.5 MiB by
+// default.
 const (
 	smallestPage, largestPage = 1 << 10, 1 << 16
 	largestNode               = 64 << 20
 	deepestTree               = 32
 )
 
-// pageReader reads the trees of a file that anybody may have written.
+// pageReader reads the trees of an untrusted bbolt file.
 type pageReader struct {
 	file   io.ReaderAt
 	header fileHeader
-	left   uint64 // how many more pages may be read: each belongs to one node
+	left   uint64 // pages that may still be read; in a valid file each page belongs to one node
 }
 
-// openPages reads the newer one of a file's headers. A power loss may have damaged one of the two.
+// openPages reads the newer of the file's two valid headers. A power loss may have damaged one of them.
 func openPages(file io.ReaderAt, size int64) (*pageReader, error) {
 	r := &pageReader{file: file}
 	for at := int64(0); at <= largestPage; at = max(2*at, smallestPage) {
@@ -199,7 +200,7 @@ func damaged(format string, args ...any) error {
 
 var errNoBucket = errors.New("the file is a bbolt database, but not an etcd snapshot: it has no bucket")
 
-// bucket calls fn for each record of a bucket, in order.
+// walkBucket calls fn for each record in a bucket, in key order.
 func (r *pageReader) bucket(name string, fn func(record) error) error {
 	var bucket []byte
 	err := r.tree(r.header.Root, 0, func(found record) error {
@@ -216,11 +217,11 @@ func (r *pageReader) bucket(name string, fn func(record) error) error {
 	case decode[uint64](bucket) != 0:
 		return r.tree(decode[uint64](bucket), 0, fn)
 	}
-	_, err = visit(bucket[bucketSize:], r.header.Root, fn) // a small bucket has its only leaf in its record
+	_, err = visit(bucket[bucketSize:], r.header.Root, fn) // a small bucket is stored inline in its own record
 	return err
 }
 
-// tree calls fn for each record in the leaves below a node.
+// walkTree calls fn for each record in the leaves under a node.
 func (r *pageReader) tree(id uint64, depth int, fn func(record) error) error {
 	if depth > deepestTree {
 		return damaged("page %d lies deeper than in any real tree", id)
@@ -236,7 +237,7 @@ func (r *pageReader) tree(id uint64, depth int, fn func(record) error) error {
 	return err
 }
 
-// node reads the pages of a node.
+// readNode reads the pages of a node.
 func (r *pageReader) node(id uint64) ([]byte, error) {
 	size := uint64(r.header.PageSize)
 	if id >= r.header.Pages {
@@ -264,10 +265,10 @@ func (r *pageReader) node(id uint64) ([]byte, error) {
 	return node, nil
 }
 
-// visit calls fn for each record of a leaf, or returns the children of a branch.
+// visitNode calls fn for each record if the node is a leaf, and returns its children if it is a branch.
 func visit(node []byte, id uint64, fn func(record) error) (children []uint64, err error) {
 	h := decode[pageHeader](node)
-	free := uint64(pageHeaderSize + int(h.Count)*elementSize) // where the next key may begin: records do not overlap
+	free := uint64(pageHeaderSize + int(h.Count)*elementSize) // the lowest offset at which the next key may start, since records must not overlap
 	if h.Type != branchPage && h.Type != leafPage || free > uint64(len(node)) {
 		return nil, damaged("page %d has a wrong header", id)
 	}

@@ -11,22 +11,23 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Is reports whether a file begins as a database does.
+// IsDatabase reports whether a file starts with bbolt's magic number.
 func Is(file io.ReaderAt) bool {
 	var b [4]byte
-	n, _ := file.ReadAt(b[:], pageHeaderSize) // a shorter file is none
+	n, _ := file.ReadAt(b[:], pageHeaderSize) // a short read means that the file is not a database
 	return n == len(b) && binary.LittleEndian.Uint32(b[:]) == magic
 }
 
-// Change is a version of a key.
+// Change is one version of a key, or its deletion.
 type Change struct {
 	Key, Value []byte
 	Revision   int64
 	Deleted    bool
 }
 
-// Read calls fn for each version of a key in a file, the oldest first, and stops at fn's first error. The file is a
-// saved snapshot, or a copy of member/snap/db, which has no hash at its end. Errors: it is cut off or damaged.
+// Read calls fn for each key version in a file, oldest first, and stops at the first error from fn. The file is a saved
+// snapshot or a copy of member/snap/db, which has no trailing hash. Read returns an error if the file is truncated or
+// damaged.
 func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
 	pages, err := openPages(file, size)
 	if err != nil {
@@ -44,7 +45,7 @@ func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
 		before = r.key
 		c := Change{Revision: int64(binary.BigEndian.Uint64(r.key)), Deleted: deleted}
 		switch {
-		case len(r.value) == 0: // etcdutl snapshot restore --bump-revision leaves such a record
+		case len(r.value) == 0: // etcdutl snapshot restore --bump-revision writes an empty record
 			return nil
 		case !c.decode(r.value):
 			return damaged("revision %d cannot be read", c.Revision)
@@ -54,7 +55,7 @@ func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
 }
 
 // AuthEnabled reports whether a file comes from a cluster in which "etcdctl auth enable" was in effect
-// (server/storage/schema/auth.go, v3.6). Errors: the file is damaged.
+// (server/storage/schema/auth.go, v3.6). It returns an error if the file is damaged.
 func AuthEnabled(file io.ReaderAt, size int64) (bool, error) {
 	pages, err := openPages(file, size)
 	if err != nil {
@@ -73,9 +74,9 @@ func AuthEnabled(file io.ReaderAt, size int64) (bool, error) {
 	return enabled, err
 }
 
-// checkHash compares a file with the hash at its end, if it has one (client/v3/snapshot/v3_snapshot.go hasChecksum).
+// checkHash verifies the file's trailing hash, if it has one (client/v3/snapshot/v3_snapshot.go hasChecksum).
 func checkHash(file io.ReaderAt, size int64) error {
-	const sector = 512 // pages are multiples of it
+	const sector = 512 // every page size is a multiple of this
 	switch rest := size % sector; rest {
 	case 0:
 		return nil
@@ -97,7 +98,7 @@ func checkHash(file io.ReaderAt, size int64) error {
 	return nil
 }
 
-// decode takes the key and the value from an mvccpb.KeyValue, and reports whether it is one.
+// decode sets the key and value from an encoded mvccpb.KeyValue and reports whether b was valid.
 func (c *Change) decode(b []byte) bool {
 	for len(b) > 0 {
 		field, kind, n := protowire.ConsumeTag(b)

@@ -1,13 +1,13 @@
-// Package dbfile writes and reads the files of real etcd databases: what etcdctl snapshot save stores, and what a
-// member keeps in member/snap/db.
+// Package dbfile reads and writes real etcd database files, as stored by etcdctl snapshot save and kept by a member in
+// member/snap/db.
 //
-// It does not use the library bbolt. That needs a file of the host, lays out its pages in the order of a Go map, and
-// trusts what it reads: a damaged file makes it panic or loop.
+// It does not use the bbolt library, which needs a file on the host, lays out pages in Go map order, and trusts its
+// input, so that a damaged file can make it panic or loop.
 //
-// What always holds: the same database gives the same bytes. Reading takes time in proportion to the size of the file,
-// whatever is in it.
+// The same database always produces the same bytes. Reading takes time proportional to the file size, whatever the file
+// contains.
 //
-// Start reading at Write and at Read. pages.go has the format of bbolt.
+// Start reading at Write and Read. pages.go implements the bbolt format.
 package dbfile
 
 import (
@@ -24,11 +24,11 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// Models the file of an etcd snapshot (server/storage/schema, server/storage/mvcc/revision.go, v3.6). Leaves out: free
-// pages and bytes that are only counted, so the file is smaller than the member says.
+// Models the etcd snapshot file (server/storage/schema, server/storage/mvcc/revision.go, v3.6). Leaves out: free pages
+// and bytes that ksim only counts, so the file is smaller than the size that the member reports.
 
-// Write returns the file that etcdctl snapshot save stores of a database. Its last 32 bytes are the SHA-256 of the
-// others. convert returns what the file has in the place of a value; nil: the value itself.
+// Write returns the file that etcdctl snapshot save would store for db. The last 32 bytes are the SHA-256 of the rest.
+// If convert is not nil, it is applied to each value before the value is written.
 func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 	if convert == nil {
 		convert = func(value []byte) []byte { return value }
@@ -37,7 +37,7 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 	buckets := map[string][]record{
 		"key":  versions(c.Store, convert),
 		"meta": meta(c, db.Version()),
-		"auth": {named("authRevision", bigEndian(1))}, // the revision of an auth store that was never changed
+		"auth": {named("authRevision", bigEndian(1))}, // the revision of an unmodified auth store
 	}
 	for _, name := range []string{"alarm", "authRoles", "authUsers", "cluster", "lease", "members", "members_removed"} {
 		buckets[name] = nil
@@ -66,7 +66,7 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 	return append(file, sum[:]...)
 }
 
-// member is a member as etcd stores it.
+// storedMember is the JSON form in which etcd stores a member.
 type member struct {
 	ID         uint64   `json:"id"`
 	PeerURLs   []string `json:"peerURLs"`
@@ -75,8 +75,8 @@ type member struct {
 	ClientURLs []string `json:"clientURLs,omitempty"`
 }
 
-// The key of a version is its revision, an underscore, and its number within the transaction. The key of a deletion has
-// a letter more.
+// A version's bbolt key is its revision, an underscore and its index within the transaction. A deletion's key has an
+// additional tombstone marker.
 const (
 	revisionSize = 8 + 1 + 8
 	tombstone    = 't'
@@ -86,7 +86,7 @@ func revisionKey(main, sub int64) []byte {
 	return append(append(bigEndian(uint64(main)), '_'), bigEndian(uint64(sub))...)
 }
 
-// The fields of mvccpb.KeyValue.
+// The protobuf field numbers of mvccpb.KeyValue.
 const (
 	fieldKey protowire.Number = iota + 1
 	fieldCreateRevision
@@ -96,7 +96,7 @@ const (
 	fieldLease
 )
 
-// versions returns the records of the bucket "key".
+// keyRecords returns the records of the "key" bucket.
 func versions(store *mvcc.Snapshot, convert func([]byte) []byte) (records []record) {
 	var main, sub int64
 	store.Each(func(kv *mvcc.KeyValue) {
@@ -115,7 +115,7 @@ func versions(store *mvcc.Snapshot, convert func([]byte) []byte) (records []reco
 	return records
 }
 
-// meta returns the records of the bucket "meta", as that version of etcd has them.
+// metaRecords returns the records of the "meta" bucket for the given etcd version.
 func meta(c *raft.Contents, version string) []record {
 	records := []record{named("consistent_index", bigEndian(c.Index))}
 	if compacted := c.Store.CompactRevision(); compacted > 0 {
@@ -143,7 +143,7 @@ func asJSON(value any) []byte {
 	return text
 }
 
-// message is a protobuf message that is being written. Fields that are empty or zero are left out.
+// protoMessage is a protobuf message under construction. Empty and zero fields are omitted.
 type message []byte
 
 func (m message) number(field protowire.Number, n int64) message {

@@ -1,12 +1,14 @@
-// Package logline words what a member of etcd logs: as zap's JSON from v3.5 on, as capnslog's text before.
+// Package logline formats an etcd member's log lines: as zap JSON from v3.5 on, and as capnslog text in earlier
+// versions.
 //
-// Models the lines that say something about a cluster's state, with the messages, fields and callers of v3.6
+// Models the log lines that describe a cluster's state, with the messages, fields and callers of v3.6
 // (server/etcdserver, embed, api/rafthttp, storage/wal; go.etcd.io/raft) and the texts of v3.2 to v3.4. Leaves out:
-// lines about the program itself, as its listeners and purges; before v3.6 other lines of source as callers.
+// lines about the program itself, such as its listeners and file purging, and the different caller locations of
+// versions before v3.6.
 //
-// What always holds: a line is worded when somebody reads it, and says the same whenever that is.
+// A line is formatted only when it is read, and the result does not depend on when that happens.
 //
-// It is driven by calls. Start reading at Line.
+// Start reading at Line.
 package logline
 
 import (
@@ -17,22 +19,22 @@ import (
 	"time"
 )
 
-// Line is one line of a member's log. Fields are names and values in turn: strings, numbers, bools, lists of strings,
-// durations.
+// Line is one line of a member's log. Fields holds alternating names and values; a value is a string, number, bool,
+// string slice or duration.
 type Line struct {
 	At      time.Time
-	Minor   int    // the release: 6 for v3.6
-	Journal bool   // systemd has started the member, and its journal tells time and program itself
-	Level   string // info, warn, error, panic, fatal
-	Caller  string // file and line in v3.6
+	Minor   int    // the minor etcd version, such as 6 for v3.6
+	Journal bool   // the member runs under systemd, whose journal adds the time and program name
+	Level   string // "info", "warn", "error", "panic" or "fatal"
+	Caller  string // source file and line in etcd v3.6
 	Message string
 	Fields  []any
 }
 
-// ID is how etcd writes IDs of members and clusters.
+// ID formats a member or cluster ID as etcd does.
 func ID(id uint64) string { return strconv.FormatUint(id, 16) }
 
-// String returns the line as the member's release writes it; "" if that had no such line.
+// String formats the line for the member's etcd version. It returns "" if that version had no such line.
 func (l *Line) String() string {
 	if l.Minor < 5 {
 		return l.capnslog()
@@ -40,7 +42,7 @@ func (l *Line) String() string {
 	return l.zap()
 }
 
-// zap is the line in JSON.
+// formatZap formats the line as zap JSON.
 func (l *Line) zap() string {
 	var b strings.Builder
 	b.WriteByte('{')
@@ -77,17 +79,18 @@ func encoded(value any) string {
 	var b strings.Builder
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(value) // cannot fail: strings, numbers, bools
+	_ = encoder.Encode(value) // cannot fail: values are strings, numbers or bools
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// capnslog is the line as v3.4 and before wrote it: 2018-11-07 06:43:05.123456 I | rafthttp: peer 8e9e became active.
+// formatCapnslog formats the line as v3.4 and earlier did: 2018-11-07 06:43:05.123456 I | rafthttp: peer 8e9e became
+// active.
 func (l *Line) capnslog() string {
 	if l.fromRaft() {
-		if l.Minor == 4 { // it had got a logger of its own
+		if l.Minor == 4 { // in v3.4 the raft library had its own logger
 			return fmt.Sprintf("raft%s %s: %s", l.At.UTC().Format("2006/01/02 15:04:05"), strings.ToUpper(l.Level), l.Message)
 		}
-		if strings.Contains(l.Message, "switched to configuration") { // joint ones came with v3.4
+		if strings.Contains(l.Message, "switched to configuration") { // this message was added with joint configurations in v3.4
 			return ""
 		}
 		return l.headed(l.Level, "raft", l.Message)
@@ -113,7 +116,7 @@ func (l *Line) headed(level, unit, text string) string {
 	}
 	letter := strings.ToUpper(level[:1])
 	if level == "panic" || level == "fatal" {
-		letter = "C" // critical
+		letter = "C" // capnslog's CRITICAL level
 	}
 	return fmt.Sprintf("%s %s | %s: %s", l.At.UTC().Format("2006-01-02 15:04:05.000000"), letter, unit, text)
 }

@@ -1,7 +1,7 @@
 package logline
 
-// oldTexts are the lines of v3.4 and before (--logger=capnslog) by their messages of today: the package, then the text
-// with the names of fields in braces; before it the level if that was another.
+// capnslogTemplates maps current messages to their form in v3.4 and earlier (--logger=capnslog). Each template has an
+// optional level override, the package name, and the text with field names in braces.
 var oldTexts = map[string]string{
 	"peer became active":  "rafthttp: peer {peer-id} became active",
 	"added remote peer":   "rafthttp: added peer {remote-peer-id}",

@@ -1,14 +1,15 @@
-// Package mvcc models etcd's multi-version store (server/storage/mvcc, v3.6): keys with revisions, transactions,
-// ranges at any revision that is not compacted, watches with history, leases, sizes and hashes.
+// Package mvcc models etcd's multi-version store (server/storage/mvcc, v3.6): keys with revisions, transactions, range
+// reads at any uncompacted revision, watches with history, leases, sizes and hashes.
 //
-// It leaves out what stands in bbolt's pages (they are only counted), and slow watchers: who watches takes every event
-// at once.
+// It leaves out the contents of bbolt's pages, which are only counted, and slow watchers: every watcher accepts each
+// event immediately.
 //
-// What always holds: a transaction that changes something makes exactly one revision; a KeyValue never changes once
-// it is stored; a Snapshot stays as it was, whatever happens to the store; a watcher sees every event of its range
-// once, in the order of revisions, from its start revision on, or is told that they are compacted.
+// The store guarantees the following. A transaction that changes anything creates exactly one revision. A KeyValue
+// never changes once it is stored. A Snapshot is unaffected by later changes to the store. A watcher receives every
+// event in its range exactly once, in revision order from its start revision, or is told that the events were
+// compacted.
 //
-// It is driven by calls alone, from etcd's apply loop; it knows neither time nor the network.
+// The package is called from etcd's apply loop and knows nothing about time or the network.
 //
 // Start reading at Store, then Txn, then history and Watcher.
 package mvcc

@@ -6,31 +6,31 @@ import (
 	"slices"
 )
 
-// file counts the pages of the database file. Models how bbolt lays out what etcd writes (bbolt v1.4 node.go, freelist;
-// etcd server/storage/backend, v3.6): versions lie in the order of their revisions in the leaves of a tree; who writes
-// to a leaf copies it, and the old copy is free after the next commit. So a file is larger than its content: leaves
-// that grow one version at a time are split when they are full and stay half empty, and a large value is copied with
-// its neighbours until its leaf is left behind. Leaves out: a second level of branches, and where the pages lie that
-// a compaction frees.
+// fileModel tracks page usage in the database file. It mimics how bbolt lays out etcd's writes (bbolt v1.4 node.go,
+// freelist; etcd server/storage/backend, v3.6). Versions are stored in revision order in the leaves of a tree. Writing
+// to a leaf copies it, and the old copy is freed after the next commit. A file is therefore larger than its content:
+// leaves that grow one version at a time split when full and stay half empty, and a large value is copied along with
+// its neighbors until a new leaf is started. It leaves out a second level of branch pages and the location of the pages
+// that a compaction frees.
 type file struct {
-	leaf    []int32 // what the versions in the last leaf take
-	grown   bool    // it has versions that are not committed yet
-	open    bool    // something is not committed yet
-	at      run     // of the last leaf
-	branch  run     // above the leaves, once there are several
+	leaf    []int32 // sizes of the elements in the last leaf
+	grown   bool    // the last leaf has uncommitted versions
+	open    bool    // there are uncommitted changes
+	at      run     // the pages of the last leaf
+	branch  run     // the branch page, once there are several leaves
 	root    run
-	leaves  int64 // pages of the leaves before the last one
-	free    []run // in order
-	pending []run // what the last commit has replaced
-	end     int64 // pages of the file: it never shrinks by itself
+	leaves  int64 // number of pages in all leaves except the last
+	free    []run // free page runs, sorted by position
+	pending []run // pages replaced by the last commit, to be freed by the next
+	end     int64 // file size in pages; it shrinks only through defragmentation
 }
 
-// run is pages that follow one another.
+// pageRun is a range of consecutive pages.
 type run struct{ first, pages int64 }
 
-// bbolt's numbers (internal/common/page.go, bucket.go): the sizes of a page, its header and the header of an element,
-// and how many elements a leaf has at least. etcd has leaves filled to nine tenths (backend/batch_tx.go), and names a
-// version by 17 bytes, a tombstone by 18 (mvcc/revision.go).
+// Constants from bbolt (internal/common/page.go, bucket.go): the sizes of a page, a page header and an element header,
+// and the minimum number of elements in a leaf. etcd sets the leaf fill to 90% (backend/batch_tx.go), and its keys are
+// 17 bytes for a version and 18 for a tombstone (mvcc/revision.go).
 const (
 	filePage      = 4 << 10
 	leafHeader    = 16
@@ -38,12 +38,13 @@ const (
 	minElements   = 2
 	leafFill      = filePage * 9 / 10
 	revisionKey   = 17
-	maxInline     = filePage / 4 // a smaller bucket lies within the root
-	// compactionBatch is after how many versions a compaction commits (--experimental-compaction-batch-limit).
+	maxInline     = filePage / 4 // a smaller bucket is stored inline in the root page
+	// compactionBatch is the number of versions that a compaction deletes per commit
+	// (--experimental-compaction-batch-limit).
 	compactionBatch = 1000
 )
 
-// newFile returns an empty one: two pages that say where the root is, a free one, the root and its last copy.
+// newFileModel returns an empty file: two meta pages, one free page, the root and the root's previous copy.
 func newFile() file {
 	return file{free: []run{{2, 1}}, root: run{3, 1}, pending: []run{{4, 1}}, end: 5}
 }
@@ -56,13 +57,13 @@ func (f *file) clone() file {
 
 func pagesFor(size int64) int64 { return (size + filePage - 1) / filePage }
 
-// add takes in a version that the next commit writes, by what it takes of a leaf.
+// add adds a version of the given element size, to be written by the next commit.
 func (f *file) add(size int64) {
 	f.leaf = append(f.leaf, int32(size))
 	f.grown, f.open = true, true
 }
 
-// commit writes what is not written yet, if there is something.
+// commit writes any uncommitted changes.
 func (f *file) commit() {
 	if !f.open {
 		return
@@ -99,7 +100,8 @@ func (f *file) writeLeaf() {
 	}
 }
 
-// firstLeaf returns how many of the elements of a leaf that is too large go to the first of its parts, and its size.
+// splitLeaf returns the number of elements, and their size, that go into the first part when an oversized leaf is
+// split.
 func firstLeaf(elements []int32) (n int, size int64) {
 	size = leafHeader
 	for n < len(elements)-minElements-1 && (n < minElements || size+int64(elements[n]) <= leafFill) {
@@ -115,7 +117,7 @@ func (f *file) drop(r run) {
 	}
 }
 
-// take returns the first free run that is long enough, or makes the file longer.
+// allocate returns the first free run of the given number of pages, growing the file if there is none.
 func (f *file) take(pages int64) run {
 	for i, r := range f.free {
 		if r.pages < pages {
@@ -131,7 +133,7 @@ func (f *file) take(pages int64) run {
 	return run{f.end - pages, pages}
 }
 
-// release frees what the last commit has replaced, and joins neighbours.
+// freePending frees the pages replaced by the last commit and merges adjacent runs.
 func (f *file) release() {
 	for _, r := range f.pending {
 		i := 0
@@ -151,7 +153,7 @@ func (f *file) release() {
 	f.pending = f.pending[:0]
 }
 
-// inUse returns how many pages are not free.
+// inUse returns the number of pages that are not free.
 func (f *file) inUse() int64 {
 	n := f.end
 	for _, r := range f.free {
@@ -160,11 +162,12 @@ func (f *file) inUse() int64 {
 	return n
 }
 
-// compact is told that so much is left of what the leaves held, and how many versions have gone. The leaves stay as
-// full as they were, since neighbours are joined; each is written anew before the old one is free. Where the free pages
-// lie is not known: they are counted as if they lay together behind all that is left.
+// compact updates the page counts after a compaction. held and left are the total size of all versions before and after
+// it, and gone is the number of versions removed. Leaves keep their fill ratio because neighbors are merged, and each
+// is rewritten before its old copy is freed. The location of the freed pages is unknown, so they are counted as one run
+// at the end of the file.
 func (f *file) compact(left, held int64, gone int) {
-	f.open = true // it notes how far it has come
+	f.open = true // a compaction always writes its progress marker
 	defer f.commit()
 	if gone == 0 || held <= 0 {
 		return
@@ -182,10 +185,10 @@ func (f *file) compact(left, held int64, gone int) {
 	f.free = append(f.free[:0], run{f.end - unused, unused})
 }
 
-// sizes counts what the database file holds.
+// sizeTracker tracks the size of the database file and its contents.
 type sizes struct {
 	file file
-	held int64 // the shares of all versions
+	held int64 // sum of leafShare over all versions
 }
 
 func (z *sizes) clone() sizes { return sizes{z.file.clone(), z.held} }
@@ -196,10 +199,10 @@ func (z *sizes) add(kv *KeyValue) {
 	z.held += leafShare(size)
 }
 
-// elementSize returns what a version takes of a leaf (api/mvccpb/kv.proto, v3.6).
+// elementSize returns the number of bytes that a version occupies in a leaf (api/mvccpb/kv.proto, v3.6).
 func elementSize(kv *KeyValue) int64 {
 	size := elementHeader + revisionKey + field(int64(len(kv.Key)))
-	if kv.Version == 0 { // a tombstone: the key alone, under a revision with a mark
+	if kv.Version == 0 { // a tombstone stores only the key, under a revision with a marker byte
 		return size + 1
 	}
 	size += number(kv.CreateRevision) + number(kv.ModRevision) + number(kv.Version)
@@ -212,11 +215,12 @@ func elementSize(kv *KeyValue) int64 {
 	return size
 }
 
-// number and field return the sizes of a number and of bytes in a protobuf message, with their tags.
+// varintFieldSize and bytesFieldSize return the encoded size of a protobuf field, including its tag.
 func number(n int64) int64   { return 1 + int64(bits.Len64(uint64(n)|1)+6)/7 }
 func field(size int64) int64 { return number(size) + size }
 
-// leafShare returns what a version takes of the file when others like it are written before and after it.
+// leafShare returns the file space attributable to a version of the given size, assuming that its neighbors are the
+// same size.
 func leafShare(size int64) int64 {
 	n := min((leafFill-leafHeader)/size, (filePage-leafHeader-1)/size-minElements)
 	n = max(n, minElements)
@@ -226,19 +230,20 @@ func leafShare(size int64) int64 {
 // Size returns the size of the database file in bytes.
 func (s *Store) Size() int64 { return s.size.file.end * filePage }
 
-// SizeInUse returns how much of the database file is in use.
+// SizeInUse returns the number of bytes of the database file that are in use.
 func (s *Store) SizeInUse() int64 { return s.size.file.inUse() * filePage }
 
-// Touch notes that something besides keys has changed, an alarm for example: the next commit has something to write.
+// Touch records a change to something other than keys, such as an alarm, so that the next commit has something to
+// write.
 func (s *Store) Touch() { s.size.file.open = true }
 
-// Commit writes the changes since the last commit to the file, whose size does not know of them before.
+// Commit writes the changes since the last commit to the file. Size does not reflect them until then.
 func (s *Store) Commit() { s.size.file.commit() }
 
-// Defragment gives the unused part of the file back.
+// Defragment rewrites the file without its unused space.
 func (s *Store) Defragment() { s.size.file = s.history.written() }
 
-// written returns a new file with all versions, in which the leaves are full.
+// defragmentedFile returns a new file that contains all versions in full leaves.
 func (h *history) written() file {
 	var all []*KeyValue
 	h.rangeAt(span{}, 0).each(func(kv *KeyValue) bool {

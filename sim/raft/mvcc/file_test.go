@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The sizes are those that etcd 3.4.23 told of after the same commands, given one after the other by etcdctl. They may
-// differ by a fortieth, as its commits depend on the clock.
+// The expected sizes were reported by etcd 3.4.23 after the same sequence of etcdctl commands. A 2.5% tolerance is
+// allowed, because etcd's commits depend on timing.
 func TestFileGrowsAsEtcdsDoes(t *testing.T) {
 	s := New()
 	put := func(key string, size int) {
@@ -41,7 +41,7 @@ func TestFileGrowsAsEtcdsDoes(t *testing.T) {
 			check("24 large", 1822720, 1740800)
 		}
 	}
-	s.Touch() // by the alarm
+	s.Touch() // simulate the write caused by the alarm
 	s.Commit()
 	check("28 large", 2027520, 1900544)
 	s.Defragment()
@@ -57,7 +57,8 @@ func TestFileGrowsAsEtcdsDoes(t *testing.T) {
 	}
 }
 
-// The same, for values that are much larger than a page: each is copied with those before it.
+// The file size also matches etcd's for values much larger than a page, each of which is copied along with the
+// preceding ones.
 func TestLargeValuesAreCopied(t *testing.T) {
 	s := New()
 	for _, measured := range [...][2]int64{{221184, 217088}, {622592, 618496}, {1224704, 1019904}} {

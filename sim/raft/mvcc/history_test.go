@@ -8,12 +8,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// entry is what members apply.
+// logEntry is one operation that the stores under test apply.
 type entry struct {
 	key     string
-	value   string // "": delete the key
-	wide    bool   // and all that come after it
-	compact bool   // instead: everything that is older than two revisions
+	value   string // "" deletes the key
+	wide    bool   // first delete the key and all keys after it
+	compact bool   // instead of writing, compact all but the last two revisions
 }
 
 func (e entry) apply(s *Store) {
@@ -34,14 +34,14 @@ func (e entry) apply(s *Store) {
 	txn.End()
 }
 
-// replica is a store that shares its history with others, and its twin, which shares with nobody.
+// replica pairs a store that shares its history with an unshared twin, for comparison.
 type replica struct {
 	store, twin *Store
 	log         []entry
 	applied     int
 }
 
-// tale is everything that a new watcher of the past is told.
+// watchTranscript returns all events that a new watcher receives when it starts after the last compaction.
 func tale(s *Store) (text []string) {
 	w := s.Watch(WatchOptions{Key: []byte{0}, End: []byte{0}, Start: s.CompactRevision() + 1, PrevKV: true,
 		Compacted: func(int64) {}, Deliver: func(events []Event) {
@@ -62,7 +62,7 @@ func tell(kv *KeyValue) string {
 	return fmt.Sprintf("%s=%s %d %d %d %d", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 }
 
-// shelf is what the different ways of looking at the newest versions say.
+// readTranscript returns the results of Len, Get, Range and Each on the latest revision.
 func shelf(s *Store) (text []string) {
 	text = append(text, fmt.Sprint(s.Len()))
 	for _, key := range keys {
@@ -98,8 +98,8 @@ func (r *replica) check(t require.TestingT) {
 	require.Equal(t, r.twin.Snapshot().Versions(), r.store.Snapshot().Versions())
 }
 
-// Stores that share their histories, lag behind each other, begin again from a snapshot, or part because they applied
-// something else, are each as a store that shares nothing.
+// Stores that share a history behave exactly like unshared stores, even when they lag, restore from a snapshot or
+// diverge.
 func TestSharedHistoriesDoNotMix(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		shared := NewVersions()
@@ -115,7 +115,7 @@ func TestSharedHistoriesDoNotMix(t *testing.T) {
 		var snapshots []saved
 		pick := func(t *rapid.T) *replica { return members[rapid.IntRange(0, 2).Draw(t, "member")] }
 		t.Repeat(map[string]func(*rapid.T){
-			"propose": func(t *rapid.T) { // to all with the same log
+			"propose": func(t *rapid.T) { // append an entry to all members that have the same log
 				r := pick(t)
 				e := entry{rapid.SampledFrom(keys).Draw(t, "key"), rapid.StringMatching(`[ab]{0,20}`).Draw(t, "value"),
 					rapid.IntRange(0, 9).Draw(t, "wide") == 0, rapid.IntRange(0, 9).Draw(t, "compact") == 0}
@@ -127,7 +127,7 @@ func TestSharedHistoriesDoNotMix(t *testing.T) {
 				}
 				r.log = log
 			},
-			"part": func(t *rapid.T) { // as a member that is made a cluster of its own
+			"part": func(t *rapid.T) { // diverge, like a member that is forced into a new cluster
 				r := pick(t)
 				r.log = r.log[:r.applied:r.applied]
 			},

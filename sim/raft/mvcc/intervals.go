@@ -5,19 +5,19 @@ import (
 	"slices"
 )
 
-// intervals finds the groups whose span contains a key. The keys are cut wherever a span starts or ends, and for each
-// piece it is known who wants it; etcd has a red-black interval tree for this (pkg/adt). New spans are rare, so the
-// cuts are made when next asked.
+// intervalIndex finds the watcher groups whose span contains a key. It splits the key space at every span boundary and
+// lists the groups for each segment; etcd uses a red-black interval tree instead (pkg/adt). New spans are rare, so the
+// segments are rebuilt lazily.
 type intervals struct {
 	groups []*group
 	bySpan map[span]*group
 	cuts   []string
-	pieces [][]*group // between a cut and the next, in the order of their starts
+	pieces [][]*group // the groups covering the keys between each boundary and the next, sorted by start key
 	stale  bool
-	last   int // the piece that was found last: writes of one resource come in a row
+	last   int // the segment found most recently; writes to one resource tend to be consecutive
 }
 
-// group returns the group of a span, making it if needed, at that revision of the store.
+// group returns the group for a span, creating it at the given store revision if needed.
 func (t *intervals) group(s span, revision int64) *group {
 	g := t.bySpan[s]
 	if g == nil {
@@ -32,7 +32,7 @@ func (t *intervals) group(s span, revision int64) *group {
 	return g
 }
 
-// stab returns the groups whose span contains key, in the order of their starts.
+// stab returns the groups whose span contains key, sorted by start key.
 func (t *intervals) stab(key string) []*group {
 	if t.stale {
 		t.build()

@@ -2,19 +2,19 @@ package mvcc
 
 import "sort"
 
-// Lease is a time-to-live that keys hang on. The store knows what it was granted for; when it expires is the
-// leader's to say.
+// Lease is a time-to-live that keys can be attached to. The store knows only the granted TTL; the leader decides when a
+// lease expires.
 type Lease struct {
 	ID   int64
-	TTL  int64  // seconds, as granted
-	used bool   // a key was put on it:
-	low  string // none before,
-	high string // and none after
+	TTL  int64  // the granted TTL, in seconds
+	used bool   // a key has been attached at some point
+	low  string // the lowest key ever attached
+	high string // the highest key ever attached
 }
 
-// LeaseKeys returns the keys on a lease, sorted. They are looked for among all keys between the first and the last that
-// ever were put on it: Kubernetes hangs its events on leases, by the ten thousand, and never asks for them before the
-// lease ends.
+// LeaseKeys returns the keys attached to a lease, sorted. It scans the range between the lowest and highest key ever
+// attached instead of keeping a list, because Kubernetes attaches tens of thousands of Events to leases and needs the
+// keys only on expiry.
 func (s *Store) LeaseKeys(l *Lease) (keys []string) {
 	if !l.used {
 		return nil
@@ -36,27 +36,27 @@ func (s *Store) LeaseKeys(l *Lease) (keys []string) {
 
 type leases struct{ byID map[int64]*Lease }
 
-// Lease returns the lease with that ID, nil if there is none.
+// Lease returns the lease with the given ID, or nil if there is none.
 func (s *Store) Lease(id int64) *Lease { return s.leases.byID[id] }
 
 // Leases returns all leases, sorted by ID.
 func (s *Store) Leases() []*Lease {
 	all := make([]*Lease, 0, len(s.leases.byID))
-	for _, l := range s.leases.byID { // any order: sorted below
+	for _, l := range s.leases.byID { // any order: the result is sorted afterward
 		all = append(all, l)
 	}
 	sort.Slice(all, func(i, j int) bool { return all[i].ID < all[j].ID })
 	return all
 }
 
-// Grant makes a lease; the ID must be free.
+// Grant creates a lease. The ID must not be in use.
 func (s *Store) Grant(id, ttl int64) *Lease {
 	l := &Lease{ID: id, TTL: ttl}
 	s.leases.byID[id] = l
 	return l
 }
 
-// Revoke ends a lease and deletes its keys in one transaction. It reports whether there was such a lease.
+// Revoke removes a lease and deletes its keys in one transaction. It reports whether the lease existed.
 func (s *Store) Revoke(id int64) bool {
 	l := s.leases.byID[id]
 	if l == nil {
@@ -71,7 +71,7 @@ func (s *Store) Revoke(id int64) bool {
 	return true
 }
 
-// attach notes that a key was put on a lease.
+// attach records that a key was attached to a lease.
 func (l *leases) attach(id int64, key string) {
 	lease := l.byID[id]
 	switch {

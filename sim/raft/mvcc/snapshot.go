@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// Snapshot is a store at one moment. It never changes, and costs next to nothing to take.
+// Snapshot is an immutable copy of a store at one point in time. It is very cheap to take.
 type Snapshot struct {
 	history   *history
 	revision  int64
 	compacted int64
 	size      sizes
-	leases    []Lease // without keys: those are found by their versions
+	leases    []Lease // the leases without their keys, which are recovered from the key versions
 }
 
-// Snapshot returns the store as it is now.
+// Snapshot commits the store and returns its current state.
 func (s *Store) Snapshot() *Snapshot {
 	s.Commit()
 	snap := &Snapshot{s.history.clone(), s.revision, s.compacted, s.size.clone(), nil}
@@ -30,10 +30,10 @@ func (p *Snapshot) Size() int64 { return p.size.file.end * filePage }
 // Revision returns the snapshot's revision.
 func (p *Snapshot) Revision() int64 { return p.revision }
 
-// Len returns how many keys the snapshot holds.
+// Len returns the number of keys in the snapshot.
 func (p *Snapshot) Len() int { return p.history.latest.Len() }
 
-// Versions returns how many versions of keys the snapshot holds: what etcdutl counts as keys.
+// Versions returns the number of key versions in the snapshot, which is what etcdutl reports as total keys.
 func (p *Snapshot) Versions() int {
 	n := p.history.latest.Len()
 	p.history.each(0, func(c *change) {
@@ -47,18 +47,17 @@ func (p *Snapshot) Versions() int {
 	return n
 }
 
-// CompactRevision returns the revision of the newest compaction, 0 if there was none.
+// CompactRevision returns the revision of the most recent compaction, or 0 if there was none.
 func (p *Snapshot) CompactRevision() int64 { return p.compacted }
 
-// Leases returns the snapshot's leases by ID. The list must not be changed.
+// Leases returns the snapshot's leases, sorted by ID. The caller must not modify the slice.
 func (p *Snapshot) Leases() []Lease { return p.leases }
 
-// Each calls fn for each version of a key that compaction has left, in the order of their revisions. A deletion has
-// Version 0.
+// Each calls fn for each key version that has not been compacted, in revision order. A deletion has Version 0.
 func (p *Snapshot) Each(fn func(*KeyValue)) {
 	s := p.Store()
 	if p.compacted > 0 {
-		old, _, _ := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: p.compacted}) // cannot fail at that revision
+		old, _, _ := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: p.compacted}) // cannot fail: the compaction revision is always readable
 		old = slices.DeleteFunc(old, func(kv *KeyValue) bool { return kv.ModRevision == p.compacted })
 		slices.SortStableFunc(old, func(a, b *KeyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) })
 		for _, kv := range old {
@@ -75,8 +74,8 @@ func (p *Snapshot) Store() *Store {
 	return s
 }
 
-// Restore replaces the content of the store by that of the snapshot. Watchers stay: they get what they have missed
-// by the next Sync.
+// Restore replaces the store's content with the snapshot's. Watchers are kept and receive the events they missed on the
+// next Sync.
 func (s *Store) Restore(p *Snapshot) {
 	s.load(p)
 	s.hub.desync()
@@ -100,8 +99,8 @@ func (s *Store) load(p *Snapshot) {
 	}
 }
 
-// Bumped returns the snapshot with its revision raised by that much, everything before marked as compacted if so
-// asked: etcdutl snapshot restore --bump-revision --mark-compacted.
+// Bumped returns a copy of the snapshot with its revision increased by the given amount, and optionally with all
+// earlier revisions marked as compacted, like etcdutl snapshot restore --bump-revision --mark-compacted.
 func (p *Snapshot) Bumped(by int64, markCompacted bool) *Snapshot {
 	bumped := *p
 	bumped.history = p.history.clone()
@@ -113,10 +112,10 @@ func (p *Snapshot) Bumped(by int64, markCompacted bool) *Snapshot {
 	return &bumped
 }
 
-// SizeInUse returns how much of the snapshot's file is in use.
+// SizeInUse returns the number of bytes of the snapshot's file that are in use.
 func (p *Snapshot) SizeInUse() int64 { return p.size.file.inUse() * filePage }
 
-// Defragmented returns the snapshot in a file without unused parts.
+// Defragmented returns a copy of the snapshot whose file has no unused space.
 func (p *Snapshot) Defragmented() *Snapshot {
 	smaller := *p
 	smaller.history = p.history.clone()

@@ -13,28 +13,28 @@ var ErrCompacted = errors.New("mvcc: required revision has been compacted")
 // ErrFutureRev is returned for a revision that does not exist yet.
 var ErrFutureRev = errors.New("mvcc: required revision is a future revision")
 
-// Store is one member's store. The newest version of every key is in a tree; what happened since the last
-// compaction is in a history, from which older revisions are reconstructed and watches are fed.
+// Store is one member's key-value store. A tree holds the latest version of every key. A history holds the changes
+// since the last compaction, and is used to reconstruct older revisions and to feed watches.
 //
-// etcd keeps all versions in one index instead. Keeping them apart makes the tree small, snapshots cheap (the tree is
-// copied on write, the history only grows) and compaction a cut.
+// etcd keeps all versions in one index instead. Separating them keeps the tree small, makes snapshots cheap (the tree
+// is copy-on-write and the history is append-only), and reduces compaction to truncating the history.
 type Store struct {
-	history   *history  // of revisions >= compacted
-	pending   []change  // of the transaction that is under way
-	looked    *KeyValue // what was looked up last, if nothing was changed since: a transaction compares what it then puts
+	history   *history  // the changes at or after the compaction revision
+	pending   []change  // the changes of the transaction in progress
+	looked    *KeyValue // result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
 	revision  int64
-	compacted int64 // the newest compaction, 0: none
+	compacted int64 // revision of the most recent compaction; 0 if there was none
 	size      sizes
 	leases    leases
 	hub       hub
 	writing   bool
-	txn       Txn // the one that is under way
+	txn       Txn // the transaction in progress
 }
 
-// New makes an empty store. Its revision is 1, as etcd's is.
+// New returns an empty store. As in etcd, its revision is 1.
 func New() *Store { return NewSharing(NewVersions()) }
 
-// NewSharing is New for one of several members that share their versions.
+// NewShared is like New, for a member that shares its history memory with other members.
 func NewSharing(versions *Versions) *Store {
 	s := &Store{revision: 1, history: newHistory(versions), size: sizes{file: newFile()}}
 	s.leases.byID = map[int64]*Lease{}
@@ -46,15 +46,15 @@ func NewSharing(versions *Versions) *Store {
 // Revision returns the newest revision.
 func (s *Store) Revision() int64 { return s.revision }
 
-// CompactRevision returns the revision of the newest compaction, 0 if there was none.
+// CompactRevision returns the revision of the most recent compaction, or 0 if there was none.
 func (s *Store) CompactRevision() int64 { return s.compacted }
 
-// Len returns how many keys there are.
+// Len returns the number of keys.
 func (s *Store) Len() int {
 	return s.history.latest.Len()
 }
 
-// Get returns the newest version of a key, nil if there is none.
+// Get returns the latest version of a key, or nil if there is none.
 func (s *Store) Get(key []byte) *KeyValue {
 	if s.looked == nil || s.looked.Name() != view(key) {
 		s.looked = s.history.get(view(key))
@@ -67,18 +67,19 @@ func (s *Store) Each(prefix string, fn func(*KeyValue) bool) {
 	s.history.rangeAt(span{prefix, prefixEnd(prefix)}, 0).each(fn)
 }
 
-// RangeOptions say how much of a range is wanted.
+// RangeOptions selects the revision and limits the result of a range read.
 type RangeOptions struct {
-	Revision  int64 // 0: the newest
-	Limit     int   // 0: all
+	Revision  int64 // 0 means the latest revision
+	Limit     int   // 0 means no limit
 	CountOnly bool
 }
 
-// Range returns the keys in [key, end) in order: the one key if end is empty, all from key on if end is "\x00".
-// count is the number in the whole range, whatever the limit. Errors: ErrCompacted, ErrFutureRev.
+// Range returns the keys in [key, end) in order. An empty end selects only key, and "\x00" selects all keys from key
+// onward. count is the total number in the range, regardless of the limit. It returns ErrCompacted or ErrFutureRev if
+// the revision is not available.
 func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count int64, err error) {
 	current := s.revision
-	if s.writing { // a transaction sees what it has written
+	if s.writing { // a transaction sees its own writes
 		current++
 	}
 	switch {
@@ -120,7 +121,8 @@ func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count i
 	return kvs, count, nil
 }
 
-// Compact forgets what was overwritten or deleted before revision. Errors: ErrCompacted, ErrFutureRev.
+// Compact discards the versions that were overwritten or deleted before revision. It returns ErrCompacted or
+// ErrFutureRev if the revision is out of range.
 func (s *Store) Compact(revision int64) error {
 	if revision <= s.compacted {
 		return ErrCompacted
@@ -136,8 +138,8 @@ func (s *Store) Compact(revision int64) error {
 	return nil
 }
 
-// HashKV returns a hash over all keys at a revision (0: the newest), and that revision. Members with the same
-// history have the same hash. Errors: ErrCompacted, ErrFutureRev.
+// HashKV returns a hash of all keys at a revision (0 means the latest), and the revision used. Members with the same
+// history have the same hash. It returns ErrCompacted or ErrFutureRev if the revision is not available.
 func (s *Store) HashKV(revision int64) (hash uint32, at int64, err error) {
 	if revision == 0 {
 		revision = s.revision
@@ -147,7 +149,7 @@ func (s *Store) HashKV(revision int64) (hash uint32, at int64, err error) {
 		return 0, 0, err
 	}
 	table := crc32.MakeTable(crc32.Castagnoli)
-	hash = crc32.Checksum([]byte("key"), table) // the bucket's name comes first (storage/mvcc/hash.go)
+	hash = crc32.Checksum([]byte("key"), table) // etcd hashes the bucket name first (storage/mvcc/hash.go)
 	for _, kv := range kvs {
 		hash = crc32.Update(hash, table, kv.Key)
 		hash = crc32.Update(hash, table, kv.Value)
@@ -158,12 +160,12 @@ func (s *Store) HashKV(revision int64) (hash uint32, at int64, err error) {
 	return hash, revision, nil
 }
 
-// span is the keys from start up to, not including, end; end "" means without end.
+// span is the key range [start, end). An empty end means that the range is unbounded.
 type span struct{ start, end string }
 
 func (r span) contains(key string) bool { return key >= r.start && (r.end == "" || key < r.end) }
 
-// endOf turns the end of a request into that of a span: etcd writes "\x00" for "without end".
+// spanEnd converts a request's range end to a span's. etcd uses "\x00" for an unbounded range.
 func endOf(end []byte) string {
 	if len(end) == 1 && end[0] == 0 {
 		return ""
@@ -171,7 +173,7 @@ func endOf(end []byte) string {
 	return view(end)
 }
 
-// prefixEnd returns the end of the span of all keys with that prefix.
+// prefixEnd returns the end of the span that contains all keys with the given prefix.
 func prefixEnd(prefix string) string {
 	for i := len(prefix) - 1; i >= 0; i-- {
 		if prefix[i] < 0xff {
@@ -181,5 +183,5 @@ func prefixEnd(prefix string) string {
 	return ""
 }
 
-// view returns the bytes as a string without copying them: bytes in the store never change.
+// unsafeString returns b as a string without copying. This is safe because bytes in the store never change.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -10,9 +10,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// model is etcd in the simplest form: the whole state at every revision.
+// referenceModel is the simplest possible MVCC store: a full copy of the state at every revision.
 type model struct {
-	states    []map[string]KeyValue // by revision
+	states    []map[string]KeyValue // the state at each revision
 	compacted int64
 }
 
@@ -48,14 +48,14 @@ func (m *model) put(state map[string]KeyValue, key, value string) {
 
 var keys = []string{"a", "a/1", "a/2", "b", "b/1", "c"}
 
-// Whatever is put, deleted and compacted: any range at any revision gives what the model remembers of that
-// revision, sizes never go wrong, snapshots stay as they were, and a watcher has seen every change once, in order.
+// Under random puts, deletes and compactions, every range at every revision matches the reference model, sizes stay
+// consistent, snapshots do not change, and a watcher sees each change once, in order.
 func TestStoreIsAsTheModelRemembers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, m := New(), &model{states: []map[string]KeyValue{{}, {}}}
 		seen := map[string]KeyValue{}
 		var last int64
-		late := false // the watcher was told that what it wants is compacted
+		late := false // the watcher was told that its start revision is compacted
 		watch := func(start int64) *Watcher {
 			return s.Watch(WatchOptions{Key: []byte("a"), End: []byte("b"), Start: start, PrevKV: true,
 				Compacted: func(int64) { late = true },
@@ -119,7 +119,7 @@ func TestStoreIsAsTheModelRemembers(t *testing.T) {
 			"rewatch": func(*rapid.T) {
 				next := w.next
 				s.Unwatch(w)
-				if late { // as a reflector does: list, then watch from there
+				if late { // relist and watch from there, as a reflector does
 					clear(seen)
 					for _, k := range m.keys(m.now(), "a", "b") {
 						seen[k] = m.states[m.now()][k]
@@ -252,7 +252,7 @@ func TestLeasesTakeTheirKeysAlong(t *testing.T) {
 	txn.Put([]byte("b"), []byte("1"), 7)
 	txn.End()
 	txn = s.Write()
-	txn.Put([]byte("b"), []byte("2"), 0) // without the lease
+	txn.Put([]byte("b"), []byte("2"), 0) // overwrite the key without the lease
 	txn.End()
 	s = s.Snapshot().Store()
 	assert.Equal(t, []string{"a"}, s.LeaseKeys(s.Lease(7)))

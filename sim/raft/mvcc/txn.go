@@ -1,11 +1,11 @@
 package mvcc
 
-// Txn is a write transaction: everything it does gets the same revision. End must be called.
+// Txn is a write transaction. All of its changes get the same revision. End must be called to finish it.
 type Txn struct {
 	store *Store
 }
 
-// Write begins a transaction. There is one at a time.
+// Write begins a write transaction. Only one may be open at a time.
 func (s *Store) Write() *Txn {
 	if s.writing {
 		panic("mvcc: a transaction is under way")
@@ -15,7 +15,8 @@ func (s *Store) Write() *Txn {
 	return &s.txn
 }
 
-// Revision returns the revision that readers of the transaction see: the new one once it has changed something.
+// Revision returns the revision that reads within the transaction see. It is the new revision once the transaction has
+// made a change.
 func (t *Txn) Revision() int64 {
 	if t.Changes() > 0 {
 		return t.store.revision + 1
@@ -26,10 +27,10 @@ func (t *Txn) Revision() int64 {
 // Changes returns how many keys the transaction has changed.
 func (t *Txn) Changes() int { return len(t.store.pending) }
 
-// Get returns the version of a key that the transaction sees, nil if there is none.
+// Get returns the version of a key that the transaction sees, or nil if there is none.
 func (t *Txn) Get(key []byte) *KeyValue { return t.store.Get(key) }
 
-// Range is Store.Range as the transaction sees it.
+// Range is like Store.Range but sees the transaction's own changes.
 func (t *Txn) Range(key, end []byte, o RangeOptions) ([]*KeyValue, int64, error) {
 	if o.Revision > t.Revision() {
 		return nil, 0, ErrFutureRev
@@ -40,19 +41,19 @@ func (t *Txn) Range(key, end []byte, o RangeOptions) ([]*KeyValue, int64, error)
 	return t.store.Range(key, end, o)
 }
 
-// Put sets a key and returns what was there before, nil if nothing. The store keeps key and value: they must not be
-// changed.
+// Put writes a key and returns its previous version, or nil if there was none. The store retains key and value, so the
+// caller must not modify them.
 func (t *Txn) Put(key, value []byte, lease int64) (prev *KeyValue) {
 	return t.PutPart(key, value, 0, lease)
 }
 
-// PutPart is Put for a value of which so many bytes are only counted: the database grows as if they were there.
+// PutPadded is like Put, but the database size grows as if the value had unstored additional bytes.
 func (t *Txn) PutPart(key, value []byte, unstored, lease int64) (prev *KeyValue) {
 	s := t.store
 	next := KeyValue{Key: key, Value: value, ModRevision: s.revision + 1, Lease: lease, unstored: unstored}
 	prev = s.Get(key)
 	if prev != nil {
-		next.Key = prev.Key // so that versions, and the tree, share one
+		next.Key = prev.Key // all versions and the tree share one copy of the key
 		next.CreateRevision, next.Version = prev.CreateRevision, prev.Version+1
 	} else {
 		next.CreateRevision, next.Version = next.ModRevision, 1
@@ -73,7 +74,7 @@ func (s *Store) record(next KeyValue, prev *KeyValue) *KeyValue {
 	return kv
 }
 
-// DeleteRange deletes the keys in [key, end), or the one key, and returns what they were.
+// DeleteRange deletes the keys in [key, end), or only key if end is empty, and returns the deleted versions.
 func (t *Txn) DeleteRange(key, end []byte) (deleted []*KeyValue) {
 	s := t.store
 	deleted, _, _ = s.Range(key, end, RangeOptions{})
@@ -83,7 +84,7 @@ func (t *Txn) DeleteRange(key, end []byte) (deleted []*KeyValue) {
 	return deleted
 }
 
-// End ends the transaction and tells the watchers.
+// End commits the transaction and notifies the watchers.
 func (t *Txn) End() {
 	s := t.store
 	s.writing = false

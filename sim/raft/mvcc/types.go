@@ -9,7 +9,7 @@ type KeyValue struct {
 	Version        int64
 	Lease          int64
 
-	unstored int64 // see Txn.PutPart
+	unstored int64 // bytes that count toward the size but are not stored; see Txn.PutPadded
 }
 
 // With returns a copy of kv that has the given value.
@@ -21,10 +21,10 @@ func (kv KeyValue) With(value []byte) *KeyValue {
 // Unstored returns how many additional bytes of the value count toward the database size without being stored.
 func (kv *KeyValue) Unstored() int64 { return kv.unstored }
 
-// Name returns the key as a string, which shares the key's bytes.
+// Name returns the key as a string, without copying it.
 func (kv *KeyValue) Name() string { return view(kv.Key) }
 
-// EventType says what happened to a key.
+// EventType is the type of a watch event: Put or Delete.
 type EventType uint8
 
 // The types of events.
@@ -33,7 +33,7 @@ const (
 	Delete
 )
 
-// String returns etcd's name of the type.
+// String returns etcd's name for the event type.
 func (t EventType) String() string {
 	if t == Delete {
 		return "DELETE"
@@ -41,12 +41,12 @@ func (t EventType) String() string {
 	return "PUT"
 }
 
-// Event is one change of one key. A deletion's Kv has only Key and ModRevision.
+// Event is one change to one key. For a deletion, Kv has only Key and ModRevision set.
 type Event struct {
 	Type   EventType
 	Kv     *KeyValue
-	PrevKv *KeyValue // what was there before; nil unless asked for, or if there was nothing or it is compacted
+	PrevKv *KeyValue // the previous version; nil if it was not requested, did not exist or was compacted
 }
 
-// IsCreate reports whether the event made the key.
+// IsCreate reports whether the event created the key.
 func (e *Event) IsCreate() bool { return e.Type == Put && e.Kv.CreateRevision == e.Kv.ModRevision }

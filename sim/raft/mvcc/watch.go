@@ -2,50 +2,49 @@ package mvcc
 
 import "slices"
 
-// Watcher gets the events of a range of keys.
+// Watcher receives the events for a range of keys.
 type Watcher struct {
 	options WatchOptions
 	group   *group
-	next    int64 // the revision from which on events are wanted
-	synced  bool  // it has all events up to the store's revision
+	next    int64 // the next revision to deliver
+	synced  bool  // the watcher has received all events up to the store's revision
 	closed  bool
-	quiet   bool // nothing came since Quiet was last asked
+	quiet   bool // no events have been delivered since the last call to Quiet
 }
 
-// WatchOptions say what a watcher wants.
+// WatchOptions configures a watcher.
 type WatchOptions struct {
-	Key, End []byte // as in Range
-	Start    int64  // first revision; 0: the next one
+	Key, End []byte // the key range, as in Store.Range
+	Start    int64  // the first revision to deliver; 0 means the next one
 	PrevKV   bool
 	NoPut    bool
 	NoDelete bool
-	// Deliver is called with the events of one or more revisions, in order; the slice is shared. It must not call
-	// the store.
+	// Deliver is called with the events of one or more revisions, in order. The slice is shared. Deliver must not call
+	// into the store.
 	Deliver func([]Event)
-	// Compacted is called, instead of anything else from then on, when revisions that the watcher needs are
-	// compacted.
+	// Compacted is called if revisions that the watcher needs have been compacted. No further callbacks follow.
 	Compacted func(compacted int64)
 }
 
-// hub has all watchers, those with the same range in one group. Kubernetes' watches are few different prefixes,
-// each watched by every API server.
+// watchHub holds all watchers, grouped by key range. Kubernetes watches only a few distinct prefixes, each from every
+// API server.
 type hub struct {
 	store    *Store
-	exact    map[string]*group // watchers of one key
-	spans    intervals         // watchers of a range
+	exact    map[string]*group // groups that watch a single key
+	spans    intervals         // groups that watch a range
 	unsynced []*Watcher
-	touched  []*group // during notify
+	touched  []*group // scratch list of the groups affected during notify
 }
 
 type group struct {
 	span     span
 	single   bool
-	newest   int64      // no key of it has changed since that revision
-	watchers []*Watcher // synced ones, in the order in which they became so
-	changes  []int      // places in the transaction that notify is at
+	newest   int64      // no key in the group's range has changed after this revision
+	watchers []*Watcher // the synced watchers, in the order they became synced
+	changes  []int      // during notify, the indexes of the transaction's changes that affect this group
 }
 
-// Watch adds a watcher. If it starts in the past it is not synced: Sync brings what it has missed.
+// Watch adds a watcher. A watcher that starts at a past revision is unsynced until Sync delivers the events it missed.
 func (s *Store) Watch(o WatchOptions) *Watcher {
 	w := &Watcher{options: o, next: o.Start, quiet: true}
 	w.group = s.hub.groupFor(o.Key, o.End)
@@ -58,13 +57,13 @@ func (s *Store) Watch(o WatchOptions) *Watcher {
 	return w
 }
 
-// Unsynced returns how many watchers wait for Sync.
+// Unsynced returns the number of watchers that are waiting for Sync.
 func (s *Store) Unsynced() int { return len(s.hub.unsynced) }
 
-// Watchers returns how many watchers there are.
+// Watchers returns the number of watchers.
 func (s *Store) Watchers() int {
 	n := len(s.hub.unsynced)
-	for _, g := range s.hub.exact { // any order: a sum
+	for _, g := range s.hub.exact { // any order: the loop only computes a sum
 		n += len(g.watchers)
 	}
 	for _, g := range s.hub.spans.groups {
@@ -73,17 +72,18 @@ func (s *Store) Watchers() int {
 	return n
 }
 
-// Synced reports whether the watcher has got everything up to the store's revision.
+// Synced reports whether the watcher has received all events up to the store's revision.
 func (w *Watcher) Synced() bool { return w.synced }
 
-// Quiet reports whether no event came since the last call: then a progress notification is due.
+// Quiet reports whether the watcher is synced and has received no events since the last call, in which case a progress
+// notification is due.
 func (w *Watcher) Quiet() bool {
 	quiet := w.quiet
 	w.quiet = true
 	return quiet && w.synced
 }
 
-// Unwatch ends the watcher.
+// Unwatch removes a watcher.
 func (s *Store) Unwatch(w *Watcher) {
 	if w.closed {
 		return
@@ -100,7 +100,7 @@ func (s *Store) Unwatch(w *Watcher) {
 	}
 }
 
-// Sync brings unsynced watchers what they have missed.
+// Sync delivers missed events to the unsynced watchers.
 func (s *Store) Sync() {
 	unsynced := s.hub.unsynced
 	s.hub.unsynced = nil
@@ -141,7 +141,8 @@ func (s *Store) missed(w *Watcher) (events []Event) {
 	return events
 }
 
-// tellsPrev reports whether a watcher is told what was there before: before a revision that is compacted it is unknown.
+// includesPrev reports whether a watcher's event for c includes the previous version, which is unavailable at or before
+// the compaction revision.
 func (s *Store) tellsPrev(c *change, w *Watcher) bool {
 	return w.options.PrevKV && c.revision() > s.compacted
 }
@@ -153,7 +154,7 @@ func (w *Watcher) wants(c *change) bool {
 	return !w.options.NoPut
 }
 
-// join puts the watcher among the synced ones of its group, which may have been forgotten meanwhile.
+// markSynced adds the watcher to its group's synced watchers, recreating the group if it was removed in the meantime.
 func (w *Watcher) join(h *hub) {
 	w.synced = true
 	w.group = h.groupFor(w.options.Key, w.options.End)
@@ -179,14 +180,15 @@ func (h *hub) groupFor(key, end []byte) *group {
 	return h.spans.group(span{string(key), string(endOf(end))}, h.store.revision)
 }
 
-// tidy forgets a group without watchers. Those of ranges are kept: they are few, and watched again.
+// removeIfEmpty removes a single-key group that has no watchers. Range groups are kept, since they are few and are
+// usually watched again.
 func (h *hub) tidy(g *group) {
 	if g.single && len(g.watchers) == 0 {
 		delete(h.exact, g.span.start)
 	}
 }
 
-// desync makes all watchers unsynced, because the store's content was replaced.
+// desync marks all watchers as unsynced after the store's content has been replaced.
 func (h *hub) desync() {
 	take := func(g *group) {
 		g.newest = h.store.revision
@@ -197,7 +199,7 @@ func (h *hub) desync() {
 		g.watchers = nil
 	}
 	keys := make([]string, 0, len(h.exact))
-	for key := range h.exact { // any order: sorted below
+	for key := range h.exact { // any order: the keys are sorted afterward
 		keys = append(keys, key)
 	}
 	slices.Sort(keys)
@@ -209,7 +211,7 @@ func (h *hub) desync() {
 	}
 }
 
-// notify hands the changes of one transaction to the watchers of their keys.
+// notify delivers the changes of one transaction to the watchers of their keys.
 func (h *hub) notify(changes []change) {
 	for i := range changes {
 		key, revision := view(changes[i].kv.Key), changes[i].revision()
@@ -239,7 +241,8 @@ func (h *hub) touch(g *group, i int, revision int64) {
 	g.changes = append(g.changes, i)
 }
 
-// deliver gives each watcher of the group its events. Those that want the same share them.
+// deliver sends each watcher in the group its events. Watchers with the same options share the event slice where
+// possible.
 func (g *group) deliver(s *Store, changes []change) {
 	revision := changes[0].revision()
 	for _, w := range slices.Clip(g.watchers) {
@@ -255,7 +258,7 @@ func (g *group) deliver(s *Store, changes []change) {
 	g.changes = g.changes[:0]
 }
 
-// events returns what a watcher is told of a transaction.
+// events returns the events that a watcher receives for a transaction.
 func (g *group) events(s *Store, changes []change, w *Watcher) []Event {
 	if len(g.changes) == 1 {
 		c := &changes[g.changes[0]]

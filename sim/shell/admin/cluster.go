@@ -16,69 +16,73 @@ import (
 	"ksim/sim/node/systemd"
 )
 
-// Cluster is what commands are typed into: a running cluster.
+// Cluster is a running cluster as seen by shell commands.
 type Cluster interface {
 	Kernel() *sim.Kernel
 	Spec() *spec.Cluster
 	World() truth.World
-	// Machine returns nil for a name that does not exist.
+	// Machine returns the named machine, or nil if it does not exist.
 	Machine(name string) *hardware.Machine
 	Faults() Faults
 	Installed
-	// Client makes an API client in process p, as a kubeconfig says. Each has connections of its own; they end with the
-	// process.
+	// Client creates an API client in process p from kubeconfig settings. Each client has its own connections, which
+	// close when the process exits.
 	Client(p *hardware.Process, config controlplane.ClientConfig) api.Client
 }
 
-// Installed is what runs on the machines, for the programs that speak to it over a socket: systemctl, crictl.
+// MachineServices gives programs such as systemctl and crictl access to the local services that they would reach over a
+// Unix socket.
 type Installed interface {
-	// Systemd returns the init of a machine that exists.
+	// Systemd returns the service manager of the named machine, which must exist.
 	Systemd(machine string) *systemd.Manager
 	// Containerd returns the container runtime of a machine, nil where none is installed.
 	Containerd(machine string) *containerd.Runtime
-	// Registry returns what the container runtimes know about images.
+	// Registry returns the image registry that the container runtimes pull from.
 	Registry() *containerd.Registry
-	// Rules returns the rules that kube-proxy has written on a machine, nil where it has no kube-proxy.
+	// Rules returns the rules that kube-proxy has programmed on a machine, or nil if the machine has no kube-proxy.
 	Rules(machine string) *kubeproxy.Table
-	// Capacity returns the processors, the memory and the disk space of a machine that exists.
+	// Capacity returns the CPU, memory and disk capacity of the named machine, which must exist.
 	Capacity(machine string) corev1.ResourceList
 }
 
-// Awaiter is a Cluster that knows conditions over its true state.
+// Awaiter is implemented by a Cluster that can evaluate conditions against its true state.
 type Awaiter interface {
-	// Await has p wait until a condition (CEL, as in scenarios) holds. Errors: what is wrong with it.
+	// Await blocks process p until a CEL condition, written as in scenarios, holds. It returns an error if the condition
+	// is invalid.
 	Await(p *sim.Proc, condition string) error
 }
 
-// Supervisor is a Cluster whose shells may do only a part of what there is, and whose jobs do not outlive them.
+// Supervisor is implemented by a Cluster that restricts which faults its shells may inject, and that tracks background
+// jobs so that they do not outlive their shell.
 type Supervisor interface {
-	// Allows reports whether a verb of fault works here.
+	// Allows reports whether the given verb of the fault command is permitted.
 	Allows(fault string) bool
-	// Started is told of each background job.
+	// Started is called whenever a shell starts a background job.
 	Started(job *hardware.Process)
 }
 
-// Faults is what the outside world can do to machines, processes and the network. Each acts at once and emits its own
-// trace events at the level of a fault (object machine/NAME), caused by the current cause. Names are names of machines
-// that exist. An error says why there is nothing to do it to ("worker-1 is off", "no process etcd on worker-1");
-// nothing has happened then.
+// Faults injects faults into machines, processes and the network. Each method takes effect immediately and emits
+// fault-level trace events for the object machine/NAME, attributed to the current cause. Machine names must exist. If a
+// fault does not apply, the method changes nothing and returns an error such as "worker-1 is off" or "no process etcd
+// on worker-1".
 type Faults interface {
-	Crash(machine string) error // power off
-	Start(machine string) error // power on
+	Crash(machine string) error // powers the machine off
+	Start(machine string) error // powers the machine on
 	Reboot(machine string, away time.Duration) error
-	Return() // ends the reboots that are under way: the machines start
-	// Over returns when the last reboot or pause ends; a time that is past if none is under way.
+	Return() // ends all reboots in progress by starting their machines now
+	// EndTime returns when the last reboot or pause ends, or a time in the past if none is in progress.
 	Over() sim.Time
-	// Victims returns, for each moving target such as etcd/leader, the machines that faults have hit by that name. The
-	// program fault updates the map.
+	// Victims maps each moving target, such as etcd/leader, to the machines that faults have hit under that name. The
+	// fault command updates the map.
 	Victims() map[string][]truth.Victim
 
-	Kill(component, machine string) error                   // SIGKILL
-	KillPod(namespace, name string) error                   // its containers crash
-	Pause(component, machine string, d time.Duration) error // SIGSTOP, then SIGCONT; component "": the whole machine
+	Kill(component, machine string) error                   // sends SIGKILL to the component's process
+	KillPod(namespace, name string) error                   // crashes the pod's containers
+	Pause(component, machine string, d time.Duration) error // sends SIGSTOP, then SIGCONT after d; an empty component pauses the whole machine
 
 	Isolate(machine string) error
-	// Partition cuts between the groups: silence, or resets and refusals if reject; only from a to b if oneWay.
+	// Partition cuts the network between two groups of machines. Packets are dropped silently, unless reject is set, in
+	// which case connections are reset or refused. If oneWay is set, only traffic from a to b is affected.
 	Partition(a, b []string, oneWay, reject bool) error
 	SlowLink(a, b string, latency, jitter time.Duration) error
 	DropLink(a, b string, perMillion int64) error
@@ -88,5 +92,5 @@ type Faults interface {
 	LoseDisk(machine string) error
 	SkewClock(machine string, d time.Duration) error
 
-	Heal(machines []string) error // ends network, disk and clock faults there; none named: all
+	Heal(machines []string) error // ends network, disk and clock faults on the machines, or on all if none are given
 }

@@ -1,7 +1,7 @@
-// Package admin is the cluster as the programs of its administrators reach it.
+// Package admin defines the interface through which administrators' command-line programs access a simulated cluster.
 //
-// What always holds: a program reaches the cluster through its machine's files and network alone; only fault uses
-// Cluster.Faults, and reboot, whose machine has to come back.
+// A program reaches the cluster only through the files and network of its machine. Cluster.Faults is reserved for the
+// fault command and for commands that act on the hardware, such as reboot.
 //
 // Start reading at Cluster, then Of.
 package admin

@@ -10,48 +10,48 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// host is a cluster as the shells on its machines see it.
+// host adapts a Cluster to the program.Host interface.
 type host struct{ Cluster }
 
-// HostOf returns what the programs of a cluster's administrators want of it, wherever they run.
+// HostOf returns the program.Host through which programs access the cluster.
 func HostOf(cluster Cluster) program.Host { return host{cluster} }
 
 // Of returns the cluster that a shell belongs to.
 func Of(env *program.Environment) Cluster { return env.Host.(host).Cluster }
 
-// NewEnvironment returns that of a fresh login on a machine that exists.
+// NewEnvironment returns the environment of a fresh login on the named machine, which must exist.
 func NewEnvironment(cluster Cluster, machine string) *program.Environment {
 	m := cluster.Machine(machine)
 	sim.Assert(m != nil, "no machine %q for a shell", machine)
 	return program.NewEnvironment(host{cluster}, m)
 }
 
-// Busy reports whether a file cannot be written because a service runs from it.
+// IsTextBusy reports whether a file cannot be written because a running service is executing it.
 func (h host) Busy(m *hardware.Machine, path string) bool {
 	init := h.Systemd(m.Name)
 	return init != nil && init.Busy(path)
 }
 
-// SetClock makes the clock of a machine jump.
+// SetClock shifts a machine's wall clock by the given duration.
 func (h host) SetClock(m *hardware.Machine, by time.Duration) error {
 	return h.Faults().SkewClock(m.Name, by)
 }
 
-// Started tells a supervisor of a background job.
+// Started notifies the cluster of a new background job, if the cluster is a Supervisor.
 func (h host) Started(job *hardware.Process) {
 	if supervisor, ok := h.Cluster.(Supervisor); ok {
 		supervisor.Started(job)
 	}
 }
 
-// Examines reports whether the shells belong to an examination.
+// IsGrading reports whether the shells are used to grade an exam.
 func (h host) Examines() bool {
 	_, examines := h.Cluster.(*Examination)
 	return examines
 }
 
-// Script returns the text of a file for a shell that is to run it, as it was when an examination was prepared; ok is
-// false where that shell runs what is there now.
+// OriginalScript returns a script file as it was when the exam was prepared. ok is false if the shell should run the
+// file's current content instead.
 func (h host) Script(m *hardware.Machine, path string) (script program.Script, ok bool) {
 	if examination, examines := h.Cluster.(*Examination); examines {
 		script, ok = examination.Scripts[m.Name][path]
@@ -64,7 +64,8 @@ func (h host) CommandNotFound(m *hardware.Machine, args []string) program.Advice
 	return advice.CommandNotFound(h.Cluster, m, args)
 }
 
-// Visits reports whether a shell belongs to an examination and is on a machine that others have used.
+// IsGradingOnClusterMachine reports whether a shell is grading an exam and runs on a machine that the examinee could
+// have modified, as opposed to the examiner's own.
 func Visits(env *program.Environment) bool {
 	return env.Examines() && env.Machine.Name != spec.ExaminerName
 }

@@ -10,18 +10,20 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Examination is a cluster as the shells that examine somebody's work see it. On every machine they run ksim's own
-// programs, whatever files have their names there, and no context of a kubeconfig changes their namespace.
+// Examination is the view of a cluster used by the shells that grade an examinee's work. These shells always run ksim's
+// built-in programs, even if a file of the same name exists on the machine, and they ignore the namespace of the
+// kubeconfig context.
 type Examination struct {
 	Cluster
 	Awaiter
-	// Place is the examiner's own machine, which nobody else reaches.
+	// ExaminerMachine is the examiner's own machine, which the examinee cannot access.
 	Place *hardware.Machine
-	// Scripts are the texts on the cluster's machines before anybody could change them, by machine and path.
+	// Scripts holds the script files on the cluster's machines as they were before the examinee could change them, keyed
+	// by machine and path.
 	Scripts map[string]map[string]program.Script
 }
 
-// Machine knows the examiner's machine as well.
+// Machine returns the named machine, which may be the examiner's own.
 func (e *Examination) Machine(name string) *hardware.Machine {
 	if name == spec.ExaminerName {
 		return e.Place
@@ -29,9 +31,9 @@ func (e *Examination) Machine(name string) *hardware.Machine {
 	return e.Cluster.Machine(name)
 }
 
-// Client makes an API client. From the examiner's machine it has credentials that are always valid: when the cluster's
-// authority is replaced, its administrators get new ones, and so does the examiner. But a server whose clock is
-// outside the authority's own term refuses the examiner, as it refuses every certificate.
+// Client creates an API client. On the examiner's machine, its credentials are always valid: if the cluster's CA is
+// replaced, the examiner gets new ones like any administrator. A server whose clock is outside the CA's validity period
+// still rejects the examiner, as it rejects every certificate.
 func (e *Examination) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
 	if p.Machine() == e.Place {
 		config.Authority, config.Expires = controlplane.AnyAuthority, math.MaxInt64

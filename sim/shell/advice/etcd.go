@@ -13,22 +13,22 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// EtcdCall is a call of etcdctl, etcdutl or etcd. Its methods suggest a command line in which all known mistakes are
-// corrected at once, so that one advice is enough.
+// EtcdCall is an invocation of etcdctl, etcdutl or etcd. Its methods suggest a command line that corrects all known
+// mistakes at once, so that a single suggestion is enough.
 type EtcdCall struct {
 	Cluster Cluster
 	Env     *program.Environment
 	Args    []string // Args[0] is the program
-	Minor   int      // of etcd: 6 for v3.6
+	Minor   int      // the minor version of etcd, such as 6 for v3.6
 }
 
-// certificateFlags pairs each TLS flag of etcdctl with the flag of etcd that names a suitable file. The server
-// certificates of kubeadm and of the installation from binaries are also valid as client certificates.
+// certificateFlags pairs each TLS flag of etcdctl with the etcd flag that names a suitable file. In both kubeadm and
+// binary installations, the server certificates are also valid as client certificates.
 func certificateFlags() [][2]string {
 	return [][2]string{{"cacert", "trusted-ca-file"}, {"cert", "cert-file"}, {"key", "key-file"}}
 }
 
-// etcdctl returns how etcdctl must be called to use the v3 API, which is its default from v3.4 on.
+// etcdctlCommand returns the command prefix that runs etcdctl with the v3 API, which is the default since v3.4.
 func (e EtcdCall) etcdctl() string {
 	if e.Minor < 4 || e.Minor < 6 && e.Env.Lookup("ETCDCTL_API") == "2" {
 		return "ETCDCTL_API=3 etcdctl"
@@ -36,7 +36,8 @@ func (e EtcdCall) etcdctl() string {
 	return "etcdctl"
 }
 
-// arguments returns the arguments without a comment that a backslash has turned into arguments: "\ # text".
+// arguments returns the call's arguments, dropping a trailing comment that a backslash turned into arguments, as in "\
+// # text".
 func (e EtcdCall) arguments() []string {
 	args := slices.Clone(e.Args[1:])
 	comment := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, " #") })
@@ -74,8 +75,8 @@ func serverFlag(m *hardware.Machine, name string) string {
 	return string(match[1])
 }
 
-// LacksCertificates reports whether etcd asks its clients for certificates, and the call does not name three files that
-// exist.
+// LacksCertificates reports whether etcd requires client certificates and the call does not name an existing CA,
+// certificate and key file.
 func (e EtcdCall) LacksCertificates() bool {
 	host := hostOf(e.Cluster, e.Env.Machine, "etcd")
 	if host == nil || serverFlag(host, "trusted-ca-file") == "" {
@@ -98,7 +99,7 @@ func (e EtcdCall) LacksCertificates() bool {
 
 func variableOf(flag string) string { return "ETCDCTL_" + strings.ToUpper(flag) }
 
-// Client advises on an etcdctl command that talks to a member, and that has failed for the given reason. renamed maps
+// Client returns advice for an etcdctl command that contacts a member and has failed for the given reason. renamed maps
 // mistyped flags to the intended ones.
 func (e EtcdCall) Client(reason string, renamed map[string]string) program.Advice {
 	args := e.arguments()
@@ -113,7 +114,8 @@ func (e EtcdCall) Client(reason string, renamed map[string]string) program.Advic
 	lacksCertificates := corrected.LacksCertificates()
 
 	var variables, flags []string
-	// set gives a flag another value. etcdctl refuses a flag whose variable is set, so then the variable is overridden.
+	// set overrides a flag's value. etcdctl rejects a flag whose environment variable is also set, so in that case set
+	// overrides the variable instead.
 	set := func(name, value string) {
 		if _, isSet := e.Env.Getenv(variableOf(name)); isSet {
 			variables = append(variables, variableOf(name)+"="+value)
@@ -143,8 +145,8 @@ func (e EtcdCall) Client(reason string, renamed map[string]string) program.Advic
 	return program.Advice{Reason: reason, Command: typedOn(host, e.Env.Machine, strings.TrimSpace(command))}
 }
 
-// SnapshotVerb returns "restore" or "status" if the call is one of these two snapshot commands, which work on a file
-// and talk to no member. Otherwise it returns "".
+// SnapshotVerb returns "restore" or "status" if the call is one of these snapshot commands, which operate on a file
+// without contacting a member. Otherwise it returns "".
 func (e EtcdCall) SnapshotVerb() string {
 	args := e.arguments()
 	at := slices.Index(args, "snapshot")
@@ -154,8 +156,8 @@ func (e EtcdCall) SnapshotVerb() string {
 	return args[at+1]
 }
 
-// Snapshot advises on a "snapshot restore" or "snapshot status" that has not worked. It returns no advice if the
-// failure has none of the known reasons.
+// Snapshot returns advice for a failed "snapshot restore" or "snapshot status". The advice is empty if the failure has
+// no known cause.
 func (e EtcdCall) Snapshot() program.Advice {
 	verb := e.SnapshotVerb()
 	tool, toolReason := e.snapshotTool(verb)
@@ -189,8 +191,8 @@ func (e EtcdCall) Snapshot() program.Advice {
 	}
 }
 
-// snapshotTool returns the program that has a snapshot command in this release, and why the called one is wrong, if it
-// is.
+// snapshotTool returns the program that provides the snapshot command in this etcd release. If the user called a
+// different program, reason explains why that fails.
 func (e EtcdCall) snapshotTool(verb string) (tool, reason string) {
 	tool = "etcdutl"
 	if e.Minor < 5 {
@@ -210,7 +212,7 @@ func (e EtcdCall) snapshotTool(verb string) (tool, reason string) {
 	return tool, reason
 }
 
-// NeedsAPI3 is the reason why an old etcdctl does not know the commands that Kubernetes administrators use.
+// NeedsAPI3 is the reason given when an old etcdctl rejects a v3 command because it defaults to the v2 API.
 const NeedsAPI3 = "this etcdctl uses the v2 API unless ETCDCTL_API=3 is set"
 
 // cutOperand removes the first argument that is neither a flag nor a flag's value.
@@ -235,7 +237,7 @@ func (e EtcdCall) correctFile(file string) (intended, reason string) {
 	}
 	dir := path.Dir(e.Env.Path(file))
 	snapshots := slices.DeleteFunc(disk.Entries(dir), func(name string) bool {
-		content, _ := disk.Read(path.Join(dir, name)) // a directory has no content
+		content, _ := disk.Read(path.Join(dir, name)) // ignore the error: a directory is not a snapshot
 		_, isSnapshot := content.(*raft.Database)
 		return !isSnapshot
 	})
@@ -246,9 +248,9 @@ func (e EtcdCall) correctFile(file string) (intended, reason string) {
 	return path.Join(path.Dir(file), nearest), fmt.Sprintf("the saved file is called %q", nearest)
 }
 
-// correctMembership replaces the flags that describe the restored cluster by those of the cluster at hand, unless they
-// are consistent. It returns a reason if it has replaced any. Without such flags a restore makes a cluster of one
-// member, which is right only if the cluster had one.
+// correctMembership replaces missing or inconsistent membership flags of a restore with those of the current cluster.
+// It returns a reason if the given flags were inconsistent. Without these flags, a restore creates a single-member
+// cluster, which is correct only if the original had one member.
 func (e EtcdCall) correctMembership(args []string) (corrected []string, reason string) {
 	name, rest := cutFlag(args, "name")
 	initialCluster, rest := cutFlag(rest, "initial-cluster")

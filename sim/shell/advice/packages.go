@@ -11,8 +11,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// MissingVersion advises on a version that apt did not find for the first of the named packages. The suggested command
-// installs all of them.
+// MissingVersion returns advice for a version that apt could not find for the first of the named packages. The
+// suggested command installs all of them.
 func MissingVersion(m *hardware.Machine, version string, names []string) program.Advice {
 	list := program.Advice{
 		Reason:  fmt.Sprintf("the repository in %s has no version %s", packages.SourceFile, version),
@@ -44,8 +44,8 @@ func MissingVersion(m *hardware.Machine, version string, names []string) program
 	return list
 }
 
-// VersionCompleted says that ksim has added the revision to versions that a real apt would not find. requests are the
-// completed ones; upgrade is true for apt-get upgrade.
+// VersionCompleted returns a note that ksim appended the package revision to versions that a real apt would not find.
+// requests holds the completed package requests; upgrade is true for apt-get upgrade.
 func VersionCompleted(requests []string, upgrade bool) program.Advice {
 	reason := "a real apt would refuse this, because it needs the revision after the dash"
 	if upgrade {
@@ -64,8 +64,9 @@ func offeredVersion(repositories []packages.Repository, release *api.Release) (v
 	return "", false
 }
 
-// installCommand returns the command that installs a release of packages on a machine, after it has switched the
-// repository if necessary. It returns "" if that takes more than changing the release in the repository's URL.
+// installCommand returns a command that installs the given release of the packages on a machine, switching the
+// repository first if necessary. It returns "" if that would take more than changing the release in the repository's
+// URL.
 func installCommand(m *hardware.Machine, release *api.Release, names []string) string {
 	prefix := ""
 	version, found := offeredVersion(packages.Available(m), release)
@@ -97,8 +98,8 @@ func installCommand(m *hardware.Machine, release *api.Release, names []string) s
 	return command
 }
 
-// switchRepository returns the commands, each followed by "&&", that make apt read a repository of pkgs.k8s.io. It
-// returns "" if the machine uses none of them yet.
+// switchRepository returns the commands, each followed by "&&", that switch apt to another pkgs.k8s.io repository. It
+// returns "" if the machine does not use pkgs.k8s.io yet.
 func switchRepository(m *hardware.Machine, to packages.Repository) string {
 	const update = "apt-get update && "
 	if !to.Exists() {
@@ -108,7 +109,7 @@ func switchRepository(m *hardware.Machine, to packages.Repository) string {
 	if slices.ContainsFunc(sources, func(s packages.Source) bool { return s.Repository == to }) {
 		return update
 	}
-	text, _ := m.Disk().ReadFile(packages.SourceFile) // a missing file names no repository
+	text, _ := m.Disk().ReadFile(packages.SourceFile) // treat a missing file as an empty source list
 	for _, s := range sources {
 		if s.Repository != packages.Legacy && strings.Contains(string(text), s.Address) {
 			return fmt.Sprintf("sed -i s/v1.%d/v1.%d/ %s && %s", s.Repository, to, packages.SourceFile, update)
@@ -117,13 +118,13 @@ func switchRepository(m *hardware.Machine, to packages.Repository) string {
 	return ""
 }
 
-// isNewer reports whether a is a later release than b. An unknown release, nil, is not.
+// isNewer reports whether a is a later release than b. It returns false if a is nil (unknown).
 func isNewer(a, b *api.Release) bool {
 	return a != nil && (a.Minor > b.Minor || a.Minor == b.Minor && a.Patch > b.Patch)
 }
 
-// UpgradedTooMuch advises on "apt-get upgrade PACKAGE=VERSION" when it has taken other packages to a later minor
-// release than the requested one. before has those packages with their previous versions.
+// UpgradedTooMuch returns advice for an "apt-get upgrade PACKAGE=VERSION" that moved other packages to a later minor
+// release than the requested one. before lists those packages with their previous versions.
 func UpgradedTooMuch(before []packages.Package) program.Advice {
 	var names, versions []string
 	for _, p := range before {
@@ -137,7 +138,7 @@ func UpgradedTooMuch(before []packages.Package) program.Advice {
 	}
 }
 
-// RefusedUpgrade advises on "kubeadm upgrade apply TARGET" when the version policy has refused the target.
+// RefusedUpgrade returns advice for a "kubeadm upgrade apply TARGET" that the version skew policy rejected.
 func RefusedUpgrade(m *hardware.Machine, cluster, kubeadm, target *api.Release) program.Advice {
 	const apply = "kubeadm upgrade apply "
 	if !isNewer(target, cluster) {
@@ -155,7 +156,7 @@ func RefusedUpgrade(m *hardware.Machine, cluster, kubeadm, target *api.Release) 
 	}
 	if kubeadm.Minor == next.Minor && !isNewer(next, kubeadm) {
 		if next == target {
-			return program.Advice{} // the versions fit, so the refusal has another reason
+			return program.Advice{} // the versions are compatible, so the upgrade was rejected for another reason
 		}
 		return program.Advice{Reason: reason, Command: apply + kubeadm.Version()}
 	}

@@ -16,11 +16,12 @@ import (
 // Cluster is what advice needs to know about the other machines.
 type Cluster interface {
 	Spec() *spec.Cluster
-	// Machine returns nil for a name that does not exist.
+	// Machine returns the named machine, or nil if it does not exist.
 	Machine(name string) *hardware.Machine
 }
 
-// controlPlaneComponents run as static pods in a kubeadm cluster, and as systemd units in one installed from binaries.
+// controlPlaneComponents returns the components that run as static pods in a kubeadm cluster, and as systemd units in a
+// cluster installed from binaries.
 func controlPlaneComponents() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 }
@@ -32,7 +33,7 @@ func unitFile(name string) string { return path.Join(systemd.UnitDir, name+".ser
 
 func manifestFile(name string) string { return path.Join(phases.ManifestDir, name+".yaml") }
 
-// definitionOf returns the unit file or static pod manifest of a component on a machine, or "" if it has neither. It
+// definitionFile returns the unit file or static pod manifest of a component on a machine, or "" if it has neither. It
 // also finds a manifest that has been moved to one of the usual places to stop the pod.
 func definitionOf(m *hardware.Machine, component string) string {
 	candidates := []string{unitFile(component), manifestFile(component)}
@@ -47,8 +48,8 @@ func definitionOf(m *hardware.Machine, component string) string {
 	return ""
 }
 
-// hostOf returns the machine here if the component is installed on it, else the first running machine that has it, else
-// nil.
+// findHost returns a machine on which the component is installed: the local machine if possible, otherwise the first
+// running one. It returns nil if there is none.
 func hostOf(cluster Cluster, here *hardware.Machine, component string) *hardware.Machine {
 	if definitionOf(here, component) != "" {
 		return here
@@ -62,7 +63,7 @@ func hostOf(cluster Cluster, here *hardware.Machine, component string) *hardware
 	return nil
 }
 
-// typedOn returns a command that runs the given one on host, when it is typed on the machine here.
+// commandOnHost wraps command in ssh unless host is the local machine.
 func typedOn(host, here *hardware.Machine, command string) string {
 	if host == here {
 		return command
@@ -70,8 +71,8 @@ func typedOn(host, here *hardware.Machine, command string) string {
 	return program.CommandLine([]string{"ssh", host.Name, command})
 }
 
-// MissingUnit advises on "systemctl VERB UNIT" for a unit that the machine does not have: the name may be mistyped, or
-// be that of a static pod, or of a component on another machine.
+// MissingUnit returns advice for "systemctl VERB UNIT" when the machine has no such unit. The name may be mistyped, or
+// may refer to a static pod or to a component on another machine.
 func MissingUnit(cluster Cluster, here *hardware.Machine, verb, unit string) program.Advice {
 	name := intendedUnit(here, unit)
 	if name == "" {
@@ -114,7 +115,7 @@ func intendedUnit(m *hardware.Machine, typed string) string {
 	return program.NearestWord(typed, names)
 }
 
-// staticPodCommand returns what does for a static pod what a verb of systemctl does for a unit.
+// staticPodCommand returns the static pod equivalent of a systemctl verb.
 func staticPodCommand(verb, name, manifest string) string {
 	parked := manifest != manifestFile(name)
 	switch verb {
@@ -130,7 +131,8 @@ func staticPodCommand(verb, name, manifest string) string {
 		if parked {
 			return fmt.Sprintf("mv %s %s", manifest, manifestFile(name))
 		}
-		// The kubelet starts the container again. It may not be running right now, as after a change of the manifest.
+		// The kubelet restarts the stopped container. xargs -r covers the case that none is running, as after a manifest
+		// change.
 		return fmt.Sprintf("crictl ps -q --name %s | xargs -r crictl stop", name)
 	case "cat":
 		return "cat " + manifest
@@ -138,8 +140,7 @@ func staticPodCommand(verb, name, manifest string) string {
 	return "crictl ps -a --name " + name
 }
 
-// CommandNotFound advises on a command that does not exist because it is the name of a unit, as in
-// "etcd.service --data-dir".
+// CommandNotFound returns advice for a unit name that was typed as a command, as in "etcd.service --data-dir".
 func CommandNotFound(cluster Cluster, here *hardware.Machine, args []string) program.Advice {
 	unit, isUnit := strings.CutSuffix(args[0], ".service")
 	if !isUnit {

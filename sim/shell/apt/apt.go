@@ -11,12 +11,12 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models apt-get, apt, apt-mark and apt-cache (apt 2.7), dpkg -l and gpg --dearmor, on the repositories that the
-// machine names. Leaves out: all packages but kubeadm, kubelet and kubectl, removal, simulation (-s).
+// Models apt-get, apt, apt-mark and apt-cache (apt 2.7), dpkg -l and gpg --dearmor, using the repositories configured
+// on the machine. Leaves out: packages other than kubeadm, kubelet and kubectl, package removal, and simulation (-s).
 
 type call = program.Call
 
-// exitFailed is apt's status for errors.
+// exitFailed is apt's exit status for errors.
 const exitFailed = 100
 
 // Programs returns the commands, in the order in which help lists them.
@@ -32,7 +32,7 @@ func Programs() []*program.Program {
 	}
 }
 
-// Times of apt on a fast line. chosen.
+// Durations of apt operations. Estimates for a fast network connection; not measured.
 const (
 	updateTime   = 3 * time.Second
 	downloadTime = 4 * time.Second
@@ -80,12 +80,12 @@ func get(c *call) int {
 	return c.Failf(exitFailed, "E: Invalid operation %s (or not modelled by ksim)", words[0])
 }
 
-// change is an install or an upgrade.
+// transaction is one run of apt-get install or apt-get upgrade.
 type change struct {
 	*call
 	upgrade, yes, held, down, again bool
 
-	named                []string // the packages of Kubernetes on the command line
+	named                []string // the Kubernetes packages named on the command line
 	installed            []packages.Package
 	wanted               []packages.Package
 	upgraded, added, low []string
@@ -99,8 +99,8 @@ func (g *change) run(requests []string) int {
 			g.named = append(g.named, name)
 		}
 	}
-	// A real apt finds no version without its revision. Course notes and scenario files write them so, and mean only
-	// the named packages, so ksim does that and says what a real machine needs.
+	// Real apt does not find a version without its package revision. Course notes and scenario files often omit it and
+	// intend to change only the named packages, so ksim does that and prints the command that a real machine would need.
 	requests, completed := g.completeVersions(requests)
 	var others []packages.Package
 	if completed {
@@ -143,8 +143,8 @@ func (g *change) run(requests []string) int {
 	return status
 }
 
-// completeVersions adds the revision to each request such as kubeadm=1.13.0, if the repository has that release. It
-// reports whether there was one.
+// completeVersions appends the package revision to each request such as kubeadm=1.13.0, if the repository has that
+// release. It reports whether it changed any request.
 func (g *change) completeVersions(requests []string) (result []string, completed bool) {
 	for _, request := range requests {
 		name, version, _ := strings.Cut(request, "=")
@@ -158,8 +158,8 @@ func (g *change) completeVersions(requests []string) (result []string, completed
 	return result, completed
 }
 
-// otherUpgrades returns the installed packages that change although they are not named: apt-get upgrade takes every
-// package that is not held to its newest version, also when the command line names some.
+// otherUpgrades returns the installed packages that are upgraded without being named. apt-get upgrade moves every
+// package that is not held to its newest version, even if the command line names specific packages.
 func (g *change) otherUpgrades() []packages.Package {
 	if !g.upgrade {
 		return nil
@@ -173,7 +173,7 @@ func (g *change) otherUpgrades() []packages.Package {
 	return others
 }
 
-// overshoots reports whether the other packages have gone to a later minor release than the first named one.
+// overshoots reports whether the other packages ended up at a later minor release than the first requested package.
 func (g *change) overshoots(others []packages.Package) bool {
 	if len(others) == 0 || len(g.named) == 0 || g.find(g.named[0]) == nil {
 		return false
@@ -181,7 +181,7 @@ func (g *change) overshoots(others []packages.Package) bool {
 	return releaseOf(g.find(others[0].Name).Version).Minor > releaseOf(g.find(g.named[0]).Version).Minor
 }
 
-// confirm asks whether to go on.
+// confirm asks the user whether to continue.
 func (g *change) confirm() bool {
 	answer := g.Confirm(g.Proc, g.Stdout, "Do you want to continue? [Y/n] ")
 	return answer == "" || strings.HasPrefix(strings.ToLower(answer), "y")
@@ -202,10 +202,11 @@ func (g *change) find(name string) *packages.Package {
 	return nil
 }
 
-// basics are packages of Ubuntu that guides install, and whose programs every machine has.
+// preinstalledPackages are Ubuntu packages that guides install, but whose programs every simulated machine already has.
 var basics = []string{"apt-transport-https", "ca-certificates", "curl", "etcd-client", "gnupg", "gpg", "jq", "wget"}
 
-// plan decides what a request changes.
+// plan adds one package request to the transaction. It returns a nonzero exit status if the request cannot be
+// satisfied.
 func (g *change) plan(request string) int {
 	name, version, given := strings.Cut(request, "=")
 	found := candidate(g.Env.Machine, name)
@@ -259,7 +260,7 @@ func releaseOf(version string) *api.Release {
 	number, _, _ := strings.Cut(version, "-")
 	r, err := api.ParseRelease(number)
 	if err != nil {
-		return api.ReleaseOf(api.OldestMinor) // a version written by hand
+		return api.ReleaseOf(api.OldestMinor) // an unparsable, hand-edited version counts as the oldest
 	}
 	return r
 }
@@ -327,7 +328,7 @@ func mark(c *call) int {
 	return 0
 }
 
-// dpkg lists packages (dpkg-query 1.22).
+// dpkg implements dpkg -l, which lists installed packages (dpkg-query 1.22).
 func dpkg(c *call) int {
 	if len(c.Args) < 2 || c.Args[1] != "-l" && c.Args[1] != "--list" {
 		return c.Failf(2, "dpkg: ksim has dpkg -l alone; packages are installed by apt-get")

@@ -1,7 +1,7 @@
-// Package apt has the programs that install packages: apt-get, apt, apt-mark and apt-cache.
+// Package apt provides the package management commands: apt-get, apt, apt-mark, apt-cache, dpkg -l and gpg --dearmor.
 //
-// What always holds: they change the machine's package database and nothing that runs; a service is of the new version
-// once it is restarted.
+// They change a machine's package database and installed files, but no running process: a service runs the new version
+// only after it is restarted.
 //
 // Start reading at Programs.
 package apt

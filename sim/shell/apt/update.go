@@ -11,7 +11,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// update fetches the lists of the machine's repositories, and removes the lists of those that are no longer named.
+// update downloads the package lists of the machine's repositories, and removes the lists of repositories that are no
+// longer configured.
 func update(c *call) int {
 	c.Proc.Sleep(updateTime)
 	disk := c.Env.Machine.Disk()
@@ -23,7 +24,7 @@ func update(c *call) int {
 		}
 		named = append(named, s.ListFile())
 		place := s.URL() + " " + s.Suite()
-		key, _ := disk.ReadFile(s.SignedBy) // without a file there is no key
+		key, _ := disk.ReadFile(s.SignedBy) // treat a missing file as a missing key
 		switch {
 		case !s.Exists():
 			c.Printf("Err:%d %s InRelease\n  403  Forbidden\n", i+1, place)
@@ -65,8 +66,8 @@ func installedVersion(m *hardware.Machine, name string) string {
 	return ""
 }
 
-// candidate returns the version that apt chooses if none is named: the newest one, which may be the installed one. It
-// returns "" if apt does not know the package.
+// candidateVersion returns the version that apt installs by default: the newest one, which may already be installed. It
+// returns "" for an unknown package.
 func candidate(m *hardware.Machine, name string) string {
 	newest := installedVersion(m, name)
 	for _, repository := range packages.Available(m) {
@@ -78,7 +79,8 @@ func candidate(m *hardware.Machine, name string) string {
 	return newest
 }
 
-// find returns the version of a package that a request names, "" if the machine's repositories have none.
+// findVersion returns the package version that matches a version request, or "" if the machine's repositories have
+// none.
 func find(m *hardware.Machine, name, request string) string {
 	for _, repository := range packages.Available(m) {
 		if version, ok := repository.Find(request); ok {
@@ -125,7 +127,8 @@ func madison(c *call, name string) {
 	}
 }
 
-// gpg does what the installation guide of Kubernetes needs: it saves a repository's key. The key stays text here.
+// gpg implements gpg --dearmor, which the Kubernetes installation guide uses to save a repository key. The key is
+// stored as text, without decoding.
 func gpg(c *call) int {
 	f := pflag.NewFlagSet("gpg", pflag.ContinueOnError)
 	dearmor := f.Bool("dearmor", false, "")

@@ -13,12 +13,12 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// asTyped describes this call for package advice.
+// adviceCall describes this invocation for package advice.
 func (c *ctl) asTyped() advice.EtcdCall {
 	return advice.EtcdCall{Cluster: admin.Of(c.Env), Env: c.Env, Args: c.Args, Minor: c.minor}
 }
 
-// printAdvice prints the advice, at most once in a call.
+// printAdvice prints the pending advice, at most once per invocation.
 func (c *ctl) printAdvice() {
 	if !c.advised && c.advice.Reason != "" {
 		c.advised = true
@@ -26,13 +26,13 @@ func (c *ctl) printAdvice() {
 	}
 }
 
-// adviseAtExit prints the advice if the command has not done its work.
+// adviseAtExit prints advice if the command failed or did nothing.
 func (c *ctl) adviseAtExit(status int) {
 	call := c.asTyped()
 	failed := status != 0
 	switch {
 	case call.SnapshotVerb() != "":
-		// From v3.6 on, etcdctl answers these commands with its help and exit status 0.
+		// Since v3.6, etcdctl responds to these commands by printing its help and exiting with status 0.
 		failed = failed || c.Args[0] == "etcdctl" && c.minor >= 6
 		c.advice = call.Snapshot()
 	case c.Args[0] == "etcd" && len(c.Args) > 1 && c.Args[1] == "snapshot":
@@ -57,7 +57,8 @@ func (c *ctl) adviseOnUnknownFlag(cmd *command, err error) {
 	}
 }
 
-// connectionFailed is called after each failed attempt to connect, and looks for a reason in the command line.
+// connectionFailed is called after each failed connection attempt. It checks whether a mistake on the command line
+// explains the failure.
 func (c *ctl) connectionFailed(endpoint string, err error) {
 	call := c.asTyped()
 	switch {

@@ -10,17 +10,17 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models check perf (ctlv3/command/check.go, pkg/report, v3.6): so many writes a second for a minute, of which it says
-// how many were done and how long they took. It is the cluster's disks and network that it measures, in the cluster's
-// time. Leaves out: check datascale, the progress bar until it is full.
+// Models check perf (ctlv3/command/check.go, pkg/report, v3.6): it writes at a fixed rate for one minute and reports
+// throughput and latency. It measures the simulated disks and network, in virtual time. Leaves out: check datascale,
+// and the progress bar before it reaches 100%.
 
-// workload is one of the loads of check perf.
+// workload is a load level of check perf.
 type workload struct{ perSecond, clients int }
 
 var workloads = map[string]workload{"s": {150, 50}, "small": {150, 50}, "m": {1000, 200}, "medium": {1000, 200},
 	"l": {8000, 500}, "large": {8000, 500}, "xl": {15000, 1000}, "xLarge": {15000, 1000}}
 
-// checkDuration is how long the load lasts.
+// checkDuration is how long check perf generates load.
 const checkDuration = time.Minute
 
 func (c *ctl) checkCommand() *command {
@@ -63,23 +63,23 @@ func (c *ctl) checkCommand() *command {
 	return check
 }
 
-// perfRun is one check.
+// perfRun is the state of one run of check perf.
 type perfRun struct {
 	*ctl
 	workload
 	prefix  string
 	spec    *spec
 	clients []*raft.Client
-	writes  *sim.Queue[[]byte] // keys that wait for a client; nil ends one
-	room    sim.Signal         // a client has taken one
-	busy    int                // clients that have not ended
+	writes  *sim.Queue[[]byte] // keys waiting to be written by a client; a nil key stops one client
+	room    sim.Signal         // signaled when a client takes a key from the queue
+	busy    int                // number of clients still running
 	took    []time.Duration
 	failed  map[string]int
-	errors  []string // the keys of failed, in order
+	errors  []string // the keys of errorCounts, in order of first occurrence
 	lasted  time.Duration
 }
 
-// prepare makes the clients, each with connections of its own.
+// prepare creates the clients, each with its own connections, and checks that the key prefix is unused.
 func (r *perfRun) prepare(cmd *command) error {
 	var err error
 	if r.spec, err = r.configure(cmd); err != nil {
@@ -104,7 +104,7 @@ func (r *perfRun) prepare(cmd *command) error {
 	return nil
 }
 
-// measure writes for a minute. Who is slow makes the next writes wait.
+// measure issues writes for checkDuration. Slow clients apply backpressure to later writes.
 func (r *perfRun) measure() {
 	began, random := r.proc.Now(), r.proc.Kernel().Rand("etcdctl check perf")
 	r.failed, r.busy = map[string]int{}, len(r.clients)
@@ -135,7 +135,7 @@ func (r *perfRun) measure() {
 	r.lasted = r.proc.Now().Sub(began)
 }
 
-// write is what one client does.
+// write runs one client, which writes keys from the queue until it receives nil.
 func (r *perfRun) write(p *sim.Proc, client *raft.Client) {
 	for {
 		key, _ := r.writes.Get(p, sim.Forever)
@@ -156,7 +156,7 @@ func (r *perfRun) write(p *sim.Proc, client *raft.Client) {
 	}
 }
 
-// cleanUp deletes what was written, and gives its space back if that is asked for.
+// cleanUp deletes the test keys, then compacts and defragments if requested.
 func (r *perfRun) cleanUp(compact, defrag bool) error {
 	const within = 30 * time.Second
 	key := []byte(r.prefix)
@@ -185,7 +185,7 @@ func (r *perfRun) cleanUp(compact, defrag bool) error {
 	return nil
 }
 
-// report says what was measured, and whether it is enough.
+// report prints the results and whether they pass the check.
 func (r *perfRun) report() error {
 	r.Failf(0, "60 / 60 [----------------------------------------------------------------------------] 100.00%% 1 p/s")
 	ok := len(r.errors) == 0
@@ -216,17 +216,17 @@ func (r *perfRun) report() error {
 	return nil
 }
 
-// spread returns the longest time and the standard deviation, in seconds.
-func spread(took []time.Duration) (slowest, deviation float64) { // float: they are printed
+// latencyStats returns the maximum and the standard deviation of the latencies, in seconds.
+func spread(took []time.Duration) (slowest, deviation float64) { // float: the values are only used for output
 	if len(took) == 0 {
 		return 0, math.NaN()
 	}
-	mean := float64(0) // float: as above
+	mean := float64(0) // float: the mean is only used for output
 	for _, d := range took {
-		mean += d.Seconds() / float64(len(took)) // float: as above
+		mean += d.Seconds() / float64(len(took)) // float: the mean is only used for output
 	}
 	for _, d := range took {
 		deviation += (d.Seconds() - mean) * (d.Seconds() - mean)
 	}
-	return slices.Max(took).Seconds(), math.Sqrt(deviation / float64(len(took))) // float: as above
+	return slices.Max(took).Seconds(), math.Sqrt(deviation / float64(len(took))) // float: the values are only used for output
 }

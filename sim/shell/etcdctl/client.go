@@ -18,9 +18,9 @@ import (
 )
 
 // Models how etcdctl creates its client (ctlv3/command/global.go, pkg/flags/flag.go, client/v3/config.go,
-// client/pkg/transport/listener.go, v3.6). Leaves out: limits of message sizes.
+// client/pkg/transport/listener.go, v3.6). Leaves out: message size limits.
 
-// globalFlags are those of all commands.
+// globalFlags holds the flags shared by all etcdctl commands.
 type globalFlags struct {
 	endpoints                   []string
 	output                      string
@@ -63,7 +63,7 @@ func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
 	f.String("discovery-srv-name", "", "service name to query when using DNS discovery")
 }
 
-// environment takes the ETCDCTL_ variables in place of flags that were not given.
+// applyEnvVars sets flags that were not given on the command line from the ETCDCTL_* environment variables.
 func (c *ctl) environment(cmd *command) error {
 	const prefix = "ETCDCTL_"
 	shadowed, used := map[string]bool{}, map[string]bool{}
@@ -97,14 +97,15 @@ func (c *ctl) environment(cmd *command) error {
 	return wrong
 }
 
-// spec is what flags and variables say of the members and how to reach them.
+// clientSpec holds the endpoints and credentials selected by flags and environment variables.
 type spec struct {
 	endpoints   []string
 	credentials raft.Credentials
 	logger      string
 }
 
-// configure is clientConfigFromCmd and NewClientConfig.
+// configure builds the client configuration from flags and environment variables, like etcdctl's clientConfigFromCmd
+// and NewClientConfig.
 func (c *ctl) configure(cmd *command) (*spec, error) {
 	if err := c.environment(cmd); err != nil {
 		return nil, err
@@ -143,7 +144,7 @@ func (c *ctl) configure(cmd *command) (*spec, error) {
 	return s, nil
 }
 
-// readCertificates loads the files that the flags name.
+// readCertificates loads the files given by --cacert, --cert and --key.
 func (c *ctl) readCertificates(s *spec) error {
 	g, to := &c.global, &s.credentials
 	to.TLS = g.cert != "" || g.key != "" || g.ca != "" || !g.insecure || g.skipVerify
@@ -169,12 +170,12 @@ func (c *ctl) readCertificates(s *spec) error {
 	}
 	if g.ca != "" {
 		ca, err := c.certificate(g.ca)
-		if err != nil && !errors.Is(err, hardware.ErrNoCertificate) { // an empty pool then
+		if err != nil && !errors.Is(err, hardware.ErrNoCertificate) { // a file without a certificate yields an empty CA pool
 			return err
 		}
 		to.CA = ca.Subject
 	}
-	if c.Env.Examines() && !admin.Visits(c.Env) { // its certificates are always valid, as those for the API
+	if c.Env.Examines() && !admin.Visits(c.Env) { // the examiner's certificates are always valid, as they are for the Kubernetes API
 		for _, authority := range [...]*string{&to.CA, &to.SignedBy} {
 			if *authority == pki.EtcdAuthority {
 				*authority = raft.AnyAuthority
@@ -200,10 +201,10 @@ func (c *ctl) read(name string) ([]byte, error) {
 	return text, nil
 }
 
-// dial makes a client of some of the endpoints.
+// dial creates a client for the given endpoints.
 func (c *ctl) dial(s *spec, endpoints ...string) *raft.Client {
 	credentials := s.credentials
-	if len(endpoints) > 0 { // the first one's scheme decides (client/v3/internal/endpoint)
+	if len(endpoints) > 0 { // the first endpoint's scheme determines whether TLS is used (client/v3/internal/endpoint)
 		scheme, _, found := strings.Cut(endpoints[0], "://")
 		if found && (scheme == "http" || scheme == "https") {
 			credentials.TLS = scheme == "https"
@@ -219,11 +220,11 @@ func (c *ctl) dial(s *spec, endpoints ...string) *raft.Client {
 // hasStrictURLs reports whether this release was built with Go 1.24.8 or later, whose URL parser refuses brackets
 // around an IPv4 address (.go-version of etcd v3.5.24 and v3.6.6).
 func (c *ctl) hasStrictURLs() bool {
-	patch, _ := strconv.Atoi(c.version[strings.LastIndex(c.version, ".")+1:]) // all versions are 3.N.P
+	patch, _ := strconv.Atoi(c.version[strings.LastIndex(c.version, ".")+1:]) // cannot fail: all versions have the form 3.N.P
 	return c.minor > 6 || c.minor == 6 && patch >= 6 || c.minor == 5 && patch >= 24
 }
 
-// connect makes the client of a command from its flags.
+// connect creates a client from the command's flags.
 func (c *ctl) connect(cmd *command) (*raft.Client, error) {
 	s, err := c.configure(cmd)
 	if err != nil {
@@ -232,13 +233,13 @@ func (c *ctl) connect(cmd *command) (*raft.Client, error) {
 	return c.connectAll(s)
 }
 
-// connectAll makes a client of all endpoints.
+// connectAll creates a client for all configured endpoints.
 func (c *ctl) connectAll(s *spec) (*raft.Client, error) {
 	client := c.dial(s, s.endpoints...)
 	return client, c.waitConnected(c.proc, client)
 }
 
-// waitConnected is what clientv3.New did up to v3.3: it waits for a connection.
+// waitConnected waits for a connection, as clientv3.New did up to v3.3. For later versions it returns immediately.
 func (c *ctl) waitConnected(p *sim.Proc, client *raft.Client) error {
 	if c.minor >= 4 {
 		return nil
@@ -252,7 +253,7 @@ func (c *ctl) waitConnected(p *sim.Proc, client *raft.Client) error {
 	return nil
 }
 
-// ask sends a command's request to the members that its flags name, and waits for the answer.
+// connectAndSend connects to the endpoints given by the command's flags, sends a request and waits for the response.
 func ask[R any](c *ctl, cmd *command, request any, within time.Duration) (response R, err error) {
 	client, err := c.connect(cmd)
 	if err != nil {
@@ -261,6 +262,7 @@ func ask[R any](c *ctl, cmd *command, request any, within time.Duration) (respon
 	return askOf[R](c, client, request, within)
 }
 
+// sendRequest sends a request through client and waits for a response of type R.
 func askOf[R any](c *ctl, client *raft.Client, request any, within time.Duration) (response R, err error) {
 	answer, err := client.Do(c.proc, request, within)
 	if err != nil {
@@ -269,5 +271,5 @@ func askOf[R any](c *ctl, client *raft.Client, request any, within time.Duration
 	return answer.(R), nil
 }
 
-// forever is the time of requests that --command-timeout does not hold for.
+// noTimeout is the timeout of requests to which --command-timeout does not apply.
 const forever = time.Duration(sim.Forever)

@@ -1,11 +1,11 @@
-// Package etcdctl is the programs etcdctl and etcdutl, as processes of the machine on which they are typed.
+// Package etcdctl implements etcdctl and etcdutl as processes of the machine on which they are run.
 //
-// It models the real ones' commands, flags, environment variables, requests, messages, waits and exit statuses, as
-// the etcd of the cluster's release has them; each file says from which source. Leaves out: the second API, which old
-// releases speak unless ETCDCTL_API=3 is set, and commands that say so themselves.
+// It models their commands, flags, environment variables, requests, messages, delays and exit statuses for the etcd
+// version of the cluster's release; each file names its upstream source. It leaves out the v2 API, which old releases
+// use unless ETCDCTL_API=3 is set. Commands that are not modeled say so when run.
 //
-// What always holds: a member is reached through the network and with certificates from the machine's files only;
-// etcdutl touches nothing but files.
+// etcdctl reaches a member only through the network, using certificates from the machine's files. etcdutl operates only
+// on files.
 //
-// It is driven by a call from package shell. Start reading at Programs, then the file of a command.
+// Start reading at Programs, then the file of the command that interests you.
 package etcdctl

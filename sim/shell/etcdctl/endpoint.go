@@ -12,7 +12,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models endpoint (ctlv3/command/ep_command.go, v3.6).
+// Models etcdctl endpoint (ctlv3/command/ep_command.go, v3.6).
 
 func (c *ctl) endpointCommand() *command {
 	cmd := &command{Use: "endpoint <subcommand>", Short: "Endpoint related commands"}
@@ -31,7 +31,8 @@ The items in the lists are endpoint, ID, version, db size, is leader, is learner
 	return cmd
 }
 
-// endpoints returns whom to ask one by one: those of --endpoints, or all that the members advertise.
+// endpoints returns the endpoints to query individually: those from --endpoints or, with --cluster, the client URLs of
+// all members.
 func (c *ctl) endpoints(s *spec, cluster bool) ([]string, error) {
 	if !cluster {
 		return s.endpoints, nil
@@ -50,7 +51,8 @@ func (c *ctl) endpoints(s *spec, cluster bool) ([]string, error) {
 	return list, nil
 }
 
-// each asks one endpoint after the other; failed tells of those that do not answer. Its error is the last of them.
+// forEachEndpoint sends request to each endpoint in turn and passes each result to handle. lastErr is the last request
+// error; setupErr means that the endpoints could not be determined.
 func each[R any](c *ctl, cmd *command, cluster bool, request any,
 	then func(endpoint string, answer R, took time.Duration, err error)) (last error, wrong error) {
 	s, err := c.configure(cmd)
@@ -112,7 +114,8 @@ func (c *ctl) endpointHash(cmd *command, cluster bool, revision int64) error {
 	return last
 }
 
-// endpointHealth asks all at once for any key, and for alarms. What is answered first is printed first.
+// endpointHealth checks all endpoints concurrently by reading a key and listing alarms. Results are printed in order of
+// arrival.
 func (c *ctl) endpointHealth(cmd *command, cluster bool) error {
 	s, err := c.configure(cmd)
 	if err != nil {
@@ -145,7 +148,7 @@ func (c *ctl) endpointHealth(cmd *command, cluster bool) error {
 
 func (c *ctl) healthOf(p *sim.Proc, s *spec, endpoint string) health {
 	client := c.dial(s, endpoint)
-	if c.minor < 3 || c.version == "3.3.10" { // of kubeadm's releases; v3.3.15 has the client of v3.4
+	if c.minor < 3 || c.version == "3.3.10" { // the old clients among kubeadm's etcd versions; v3.3.15 already has the v3.4 client
 		if err := c.waitConnected(p, client); err != nil {
 			return health{Endpoint: endpoint, Error: err.Error(), unreachable: true}
 		}
@@ -172,7 +175,7 @@ func (c *ctl) healthOf(p *sim.Proc, s *spec, endpoint string) health {
 	return h
 }
 
-// Answers about endpoints.
+// Results of the endpoint subcommands.
 type (
 	health struct {
 		Endpoint string `json:"endpoint"`

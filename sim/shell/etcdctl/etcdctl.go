@@ -21,20 +21,20 @@ import (
 // Models etcdctl's command line (etcdctl/ctlv3/ctl.go and ctlv3/command, v3.6; v3.5 and v3.4 where they differ). Leaves
 // out: users and roles, make-mirror, downgrade, DNS discovery, protobuf output.
 
-// ctl is one execution of etcdctl or etcdutl.
+// invocation is the state of one run of etcdctl, etcdutl or etcd.
 type ctl struct {
 	*program.Call
-	proc    *sim.Proc // of the process, not of the shell
+	proc    *sim.Proc // the Proc of the program's own process, not the shell's
 	process *hardware.Process
-	version string // of etcd: 3.6.8
-	minor   int    // 6
+	version string // the etcd version, such as 3.6.8
+	minor   int    // the minor part of version, such as 6
 	global  globalFlags
 	status  int
 
-	advice         program.Advice // printed when the program ends
+	advice         program.Advice // advice to print when the program exits
 	advised        bool           // the advice has been printed
-	handshakeError error          // of the last connection that a member accepted, but would not serve
-	hangs          bool           // the command waits for a connection without a time limit
+	handshakeError error          // the error of the last connection that a member accepted but refused to serve
+	hangs          bool           // the command waits for a connection without a timeout
 }
 
 // Exit statuses (pkg/cobrautl/error.go).
@@ -47,7 +47,7 @@ const (
 	exitBadArgs       = 128
 )
 
-// exit ends the program with a status; err is printed unless it is nil.
+// statusError is an error that makes the program exit with a given status. err is printed unless it is nil.
 type exit struct {
 	status int
 	err    error
@@ -59,10 +59,11 @@ func exitf(status int, format string, args ...any) error {
 	return &exit{status, fmt.Errorf(format, args...)}
 }
 
-// startup is how long the programs take until they do something (truth/etcd: 0.04 s for wrong arguments).
+// startupDelay is the time that the programs take to start. The real ones took 0.04s to reject invalid arguments
+// (measured in truth/etcd).
 const startup = 40 * time.Millisecond
 
-// Programs returns etcdctl and etcdutl.
+// Programs returns the etcdctl, etcdutl and etcd commands.
 func Programs() []*program.Program {
 	return []*program.Program{
 		{Name: "etcdctl", Usage: "etcdctl COMMAND ...", Help: "talk to the members of etcd",
@@ -81,7 +82,7 @@ func start(call *program.Call, name string, run func(*ctl) int) int {
 	if b := packages.BinaryAt(call.Env.Machine, packages.BinDir+name); b != nil && b.Name == name {
 		c.version = b.Etcd
 	}
-	c.minor, _ = strconv.Atoi(strings.Split(c.version, ".")[1]) // all are 3.N.P
+	c.minor, _ = strconv.Atoi(strings.Split(c.version, ".")[1]) // cannot fail: all versions have the form 3.N.P
 	if name == "etcdutl" && c.minor < 5 {
 		call.Failf(0, "bash: etcdutl: command not found")
 		c.adviseAtExit(program.ExitNotFound)
@@ -96,7 +97,7 @@ func start(call *program.Call, name string, run func(*ctl) int) int {
 	})
 }
 
-// etcdctl runs the program; which API it speaks is a matter of ETCDCTL_API up to v3.5.
+// etcdctl runs the etcdctl program. Up to v3.5, ETCDCTL_API selects the API version.
 func (c *ctl) etcdctl() int {
 	version, set := c.Env.Getenv("ETCDCTL_API")
 	if c.minor < 6 && (version == "2" || !set && c.minor < 4) {
@@ -108,7 +109,7 @@ func (c *ctl) etcdctl() int {
 	return c.execute(c.tree())
 }
 
-// tree returns etcdctl with all its commands.
+// rootCommand builds etcdctl's command tree.
 func (c *ctl) tree() *command {
 	root := &command{Use: "etcdctl", Short: "A simple command line client for etcd3.",
 		SuggestFor: []string{"etcdctl"}}
@@ -123,9 +124,10 @@ func (c *ctl) tree() *command {
 	return root
 }
 
-// Complete returns words that may follow others of an etcdctl command line, in place of one that is begun.
+// Complete returns completion candidates for an etcdctl command line, given the preceding words and the partial word
+// prefix.
 func Complete(before []string, begun string) []string {
-	c := &ctl{Call: &program.Call{}, minor: 6} // chosen: newer releases know more
+	c := &ctl{Call: &program.Call{}, minor: 6} // use the newest release, which has the most commands and flags
 	cmd, _, err := c.tree().Find(before)
 	if err != nil {
 		return nil
@@ -145,7 +147,8 @@ func Complete(before []string, begun string) []string {
 	return words
 }
 
-// second is etcdctl with the second API. Its store is another one than that of Kubernetes.
+// runV2API stands in for etcdctl with the v2 API, whose store is separate from the one that Kubernetes uses. Only
+// --version succeeds.
 func (c *ctl) second() int {
 	if len(c.Args) > 1 && (c.Args[1] == "--version" || c.Args[1] == "-v") {
 		c.Printf("etcdctl version: %s\nAPI version: 2\n", c.version)
@@ -155,7 +158,7 @@ func (c *ctl) second() int {
 	for _, arg := range c.Args[1:] {
 		if !strings.HasPrefix(arg, "-") {
 			if arg == "snapshot" || arg == "endpoint" || arg == "del" || arg == "put" {
-				return c.Failf(exitInvalidInput, "No help topic for '%s'", arg) // urfave/cli v1.18: ShowCommandHelp
+				return c.Failf(exitInvalidInput, "No help topic for '%s'", arg) // as printed by ShowCommandHelp in urfave/cli v1.18
 			}
 			break
 		}
@@ -164,10 +167,10 @@ func (c *ctl) second() int {
 		"alone, in which Kubernetes keeps everything", c.version)
 }
 
-// execute parses the arguments and runs the command that they name.
+// execute parses the arguments and runs the selected command.
 func (c *ctl) execute(root *command) int {
 	root.SetArgs(c.Args[1:])
-	root.SetOut(c.Stderr) // that is where cobra writes if nothing is set, but for help
+	root.SetOut(c.Stderr) // by default, cobra writes everything except help to stderr
 	root.SetErr(c.Stderr)
 	shorten(root)
 	cmd, err := root.ExecuteC()
@@ -181,11 +184,12 @@ func (c *ctl) execute(root *command) int {
 	return exitError
 }
 
-// run makes a command's function of one that returns how the program ends.
+// run adapts a function that returns an error to a cobra Run function that sets the exit status.
 func (c *ctl) run(fn func(cmd *command, args []string) error) func(*command, []string) {
 	return func(cmd *command, args []string) { c.end(fn(cmd, args)) }
 }
 
+// reportError prints err, if it is not nil, and sets the exit status accordingly.
 func (c *ctl) end(err error) {
 	if err == nil {
 		return
@@ -198,7 +202,7 @@ func (c *ctl) end(err error) {
 	switch {
 	case err == nil:
 	case c.minor < 3:
-		c.Failf(0, "Error:  %v", err) // with two spaces
+		c.Failf(0, "Error:  %v", err) // releases before v3.3 print two spaces after "Error:"
 	default:
 		c.Failf(0, "Error: %v", err)
 	}
@@ -212,8 +216,8 @@ func (c *ctl) versionCommand(program string) *command {
 
 func (c *ctl) apiVersion() string { return fmt.Sprintf("3.%d", c.minor) }
 
-// shorten lets commands be named by their beginnings, as far as those are unambiguous (cobra.EnablePrefixMatching,
-// which is set for a whole program).
+// addPrefixAliases lets commands be abbreviated to any unambiguous prefix. It replaces cobra.EnablePrefixMatching,
+// which is a process-wide setting.
 func shorten(parent *command) {
 	counts := map[string]int{}
 	for _, cmd := range parent.Commands() {

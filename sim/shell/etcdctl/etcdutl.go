@@ -34,16 +34,18 @@ func (c *ctl) etcdutl() int {
 	c.addUnmodelled(root)
 	root.SetHelpFunc(func(cmd *command, _ []string) { c.Printf("%s", cmd.UsageString()) })
 	root.SetUsageFunc(func(cmd *command) error {
-		// What pflag says of flags without a value from v1.1 on, etcd's does not say yet.
+		// Hide the optional methods of flag values: etcd's pflag predates v1.1, which changed the help for flags without a
+		// value.
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Value = struct{ value }{f.Value} })
-		cmd.Aliases = nil // beginnings of names, which the real help does not list
+		cmd.Aliases = nil // the real help does not list the prefix aliases
 		root.SetUsageFunc(nil)
 		return cmd.Usage()
 	})
 	return c.execute(root)
 }
 
-// addUnmodelled adds the commands that are there but not modelled: they are listed, and say so.
+// addUnmodeledEtcdutlCommands adds stubs for the etcdutl commands that are not modeled. They appear in the help and
+// fail when run.
 func (c *ctl) addUnmodelled(root *command) {
 	refuse := c.run(func(cmd *command, _ []string) error {
 		return exitf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
@@ -84,7 +86,7 @@ The items in the lists are hash, revision, total keys, total size.
 	})}
 }
 
-// fileStatus is what a saved snapshot says of itself.
+// snapshotStatus is the result of snapshot status.
 type fileStatus struct {
 	Hash      uint32 `json:"hash"`
 	Revision  int64  `json:"revision"`
@@ -126,7 +128,7 @@ func (s *fileStatus) json() any {
 	}{s.Hash, s.Revision, s.TotalKey, s.TotalSize}
 }
 
-// mapSize is the default of --initial-memory-map-size (storage/backend/config_default.go).
+// defaultMmapSize is the default of --initial-memory-map-size (storage/backend/config_default.go).
 const mapSize = 10 << 30
 
 func (c *ctl) restoreCommand() *command {
@@ -170,7 +172,7 @@ func (c *ctl) restoreCommand() *command {
 		if err == nil || c.minor >= 4 {
 			return err
 		}
-		// Up to v3.3 the exit status tells wrong flags from wrong files.
+		// Up to v3.3, the exit status distinguishes invalid flags from invalid files.
 		if raft.CheckInitialCluster(r.Name, r.InitialCluster, r.AdvertisePeerURLs) != nil {
 			return &exit{exitBadArgs, err}
 		}
@@ -194,7 +196,7 @@ func (c *ctl) restore(name string, config raft.RestoreConfig) error {
 	c.note(c.at("snapshot/v3_snapshot.go", 305, 265), "restoring snapshot", where)
 	file, err := c.open(name, "open")
 	if size := c.Env.Machine.Disk().Size(c.Env.Path(name)); err != nil && size > 0 && size%512 != sha256.Size &&
-		!config.SkipHashCheck { // a database is made of pages, and its hash comes after them
+		!config.SkipHashCheck { // a snapshot consists of whole pages followed by a hash
 		return raft.ErrNoHash
 	}
 	if err != nil {
@@ -231,10 +233,11 @@ func (c *ctl) restore(name string, config raft.RestoreConfig) error {
 	return nil
 }
 
-// copyBandwidth is how many bytes a second a restore copies and hashes. chosen: an ordinary disk.
+// copyBandwidth is the rate at which a restore copies and hashes data, in bytes per second. An estimate for an ordinary
+// disk; not measured.
 const copyBandwidth = 200 << 20
 
-// unsigned is the value of a flag that takes no negative numbers.
+// unsignedValue wraps a flag value to reject negative numbers.
 type unsigned struct{ value }
 
 type value interface {
@@ -252,11 +255,11 @@ func (u *unsigned) Set(text string) error {
 	return u.value.Set(text)
 }
 
-// note is a line of etcdutl's log, which is for people.
+// logInfo writes an info line in etcdutl's human-readable log format. fields is a JSON object, or "".
 func (c *ctl) note(caller, message, fields string) {
-	if c.minor < 5 { // etcdctl logs as ever, and before v3.4 not at all
+	if c.minor < 5 { // before v3.5, use etcdctl's JSON log format; before v3.4 nothing is logged
 		var more map[string]any
-		_ = json.Unmarshal([]byte(fields), &more) // "" if there are none
+		_ = json.Unmarshal([]byte(fields), &more) // ignore the error: fields may be empty
 		pairs := make([]any, 0, 2*len(more))
 		for _, name := range slices.Sorted(maps.Keys(more)) {
 			pairs = append(pairs, name, more[name])
@@ -271,7 +274,7 @@ func (c *ctl) note(caller, message, fields string) {
 	c.Failf(0, "%s", line)
 }
 
-// noteOpened is what bbolt logs when it opens a file.
+// logDBOpened writes the lines that bbolt logs when it opens a file.
 func (c *ctl) noteOpened(db string, size int64) {
 	if c.minor < 6 {
 		return
@@ -333,7 +336,7 @@ func (h *fileHash) json() any {
 func (c *ctl) offlineDefragCommand() *command {
 	cmd := &command{Use: "defrag", Short: "Defragments the storage of the etcd"}
 	dir := cmd.Flags().String("data-dir", "", "Required. Defragments a data directory not in use by etcd.")
-	_ = cmd.MarkFlagRequired("data-dir") // cannot fail: it was just declared
+	_ = cmd.MarkFlagRequired("data-dir") // cannot fail: the flag is defined above
 	cmd.Run = c.run(func(*command, []string) error {
 		if err := c.defragFile(*dir); err != nil {
 			return fmt.Errorf("Failed to defragment etcd data[%s] (%w)", *dir, err)
@@ -343,7 +346,7 @@ func (c *ctl) offlineDefragCommand() *command {
 	return cmd
 }
 
-// defragFile rewrites the database of a member that does not run; it waits for one that does.
+// defragFile defragments the database in a data directory. If a member is using it, defragFile waits for the file lock.
 func (c *ctl) defragFile(dir string) error {
 	file := path.Join(dir, "member/snap/db")
 	full := c.Env.Path(file)
@@ -385,5 +388,5 @@ func (c *ctl) defragFile(dir string) error {
 	return nil
 }
 
-// lockRetry is how often bbolt tries to lock a file (bbolt/bolt_unix.go flockRetryTimeout).
+// lockRetryInterval is the delay between bbolt's attempts to lock a file (flockRetryTimeout in bbolt/bolt_unix.go).
 const lockRetry = 50 * time.Millisecond

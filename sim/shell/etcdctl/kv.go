@@ -15,13 +15,14 @@ import (
 
 // Models get, put, del and compaction (ctlv3/command/{get,put,del,compaction}_command.go, v3.6).
 
-// operation is get, put or del: a command, or a line of a transaction.
+// operation is a get, put or del, which can be used as a command or as a line of a transaction.
 type operation struct {
 	command *command
 	request func(args []string) (raft.RequestOp, error)
 }
 
-// rangeEnd sets the range of a request from its arguments: one key, a range, a prefix, or all from a key on.
+// parseKeyRange returns the key range that the arguments select: one key, a range, a prefix, or all keys from a given
+// one.
 func rangeEnd(args []string, prefix, fromKey bool) (key, end []byte, err error) {
 	key = []byte(args[0])
 	if prefix && fromKey {
@@ -46,7 +47,7 @@ func rangeEnd(args []string, prefix, fromKey bool) (key, end []byte, err error) 
 	return key, nil, nil
 }
 
-// prefixEnd is the first key after those with a prefix.
+// prefixEnd returns the first key that sorts after all keys with the given prefix.
 func prefixEnd(prefix []byte) []byte {
 	end := append([]byte(nil), prefix...)
 	for i := len(end) - 1; i >= 0; i-- {
@@ -58,7 +59,7 @@ func prefixEnd(prefix []byte) []byte {
 	return []byte{0}
 }
 
-// getFlags are those of get that are not flags of its request.
+// getFlags holds the flags of get that do not map directly to request fields.
 type getFlags struct {
 	prefix, fromKey, valueOnly, countOnly bool
 	consistency, order, sortBy            string
@@ -89,7 +90,7 @@ func getOperation() (operation, *getFlags) {
 	}}, g
 }
 
-// complete is getGetOp.
+// complete fills in the range request from the flags and arguments, like etcdctl's getGetOp.
 func (g *getFlags) complete(r *raft.RangeRequest, args []string) (err error) {
 	if len(args) == 0 {
 		return exitf(exitBadArgs, "get command needs one argument as key and an optional argument as range_end")
@@ -103,12 +104,12 @@ func (g *getFlags) complete(r *raft.RangeRequest, args []string) (err error) {
 	if r.Serializable, err = serializable(g.consistency); err != nil {
 		return err
 	}
-	order := slices.Index([]string{"", "ASCEND", "DESCEND"}, strings.ToUpper(g.order)) // as raft.SortOrder counts
+	order := slices.Index([]string{"", "ASCEND", "DESCEND"}, strings.ToUpper(g.order)) // in the order of the raft.SortOrder constants
 	if order < 0 {
 		return exitf(exitBadFeature, "bad sort order %v", g.order)
 	}
 	target := 0
-	if g.sortBy != "" { // as raft.SortTarget counts
+	if g.sortBy != "" { // the list below follows the order of the raft.SortTarget constants
 		target = slices.Index([]string{"KEY", "VERSION", "CREATE", "MODIFY", "VALUE"}, strings.ToUpper(g.sortBy))
 	}
 	if target < 0 {
@@ -205,9 +206,9 @@ will store the content of the file to <key>.
 	}}
 }
 
-// readable returns what is wrong with a value that API servers are to read.
+// checkDecodable returns an error if API servers could not decode the value at the given key.
 func (c *ctl) readable(key string, value []byte) error {
-	if admin.Of(c.Env).Spec().ControlPlanes == 0 { // only etcd is there
+	if admin.Of(c.Env).Spec().ControlPlanes == 0 { // a standalone etcd cluster has no API servers
 		return nil
 	}
 	return api.CodecOf(c.proc.Kernel()).Admit(key, value)
@@ -253,7 +254,7 @@ func (c *ctl) delOperation() operation {
 	}}
 }
 
-// addRange declares --range, without which v3.6 waits before it deletes a range.
+// addRangeFlag defines --range. Without it, v3.6 pauses before deleting a range.
 func addRange(f *pflag.FlagSet, minor int) *bool {
 	if minor < 6 {
 		whole := true
@@ -300,7 +301,7 @@ func (c *ctl) compactionCommand() *command {
 	return cmd
 }
 
-// gotten, written and deleted are answers about keys.
+// Printable results of get, put and del.
 type (
 	gotten struct {
 		*raft.RangeResponse

@@ -8,7 +8,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models lease (ctlv3/command/lease_command.go and client/v3/lease.go, v3.6).
+// Models etcdctl lease (ctlv3/command/lease_command.go and client/v3/lease.go, v3.6).
 
 func (c *ctl) leaseCommand() *command {
 	lease := &command{Use: "lease <subcommand>", Short: "Lease related commands"}
@@ -104,7 +104,7 @@ func (c *ctl) leaseList(cmd *command, _ []string) error {
 	return c.show((*leases)(r))
 }
 
-// leaseKeepAlive renews a lease once, or at each third of its time until it has gone.
+// leaseKeepAlive renews a lease once, or repeatedly at a third of its TTL until it expires or is revoked.
 func (c *ctl) leaseKeepAlive(cmd *command, args []string, once bool) error {
 	if len(args) != 1 {
 		return exitf(exitBadArgs, "lease keep-alive command needs lease ID as argument")
@@ -133,13 +133,13 @@ func (c *ctl) leaseKeepAlive(cmd *command, args []string, once bool) error {
 		if err := c.show((*keptAlive)(r)); err != nil || once {
 			return err
 		}
-		// The client looks each 500 ms whether a third of the time is over (client/v3/lease.go retryConnWait).
+		// The client checks every 500ms whether a third of the TTL has passed (retryConnWait in client/v3/lease.go).
 		const look = 500 * time.Millisecond
 		c.proc.Sleep((time.Duration(r.TTL)*time.Second/3 + look - 1) / look * look)
 	}
 }
 
-// Answers about leases.
+// Printable results of the lease subcommands.
 type (
 	granted raft.LeaseGrantResponse
 	revoked struct {
@@ -154,7 +154,7 @@ type (
 	keptAlive raft.LeaseKeepAliveResponse
 )
 
-// leaseFields writes the ID of a lease.
+// printLeaseID prints a lease ID in the fields format.
 func (c *ctl) leaseFields(id int64) {
 	if c.global.hex {
 		c.Printf("\"ID\" : %016x\n", id)

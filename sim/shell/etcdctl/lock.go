@@ -10,20 +10,20 @@ import (
 )
 
 // Models lock and elect (ctlv3/command/{lock,elect}_command.go, client/v3/concurrency, v3.6): the client with the
-// oldest key below a prefix has the lock, or is the leader. Leaves out: a proposal that is changed while one leads.
+// oldest key under a prefix holds the lock or is the leader. Leaves out: changing the proposal while leading.
 
-// session is a lease that is kept alive as long as the program runs. It is not revoked at the end: what hangs on it and
-// was not deleted goes when its time is over.
+// leaseSession is a lease that is kept alive while the program runs. It is not revoked on exit, so its remaining keys
+// are deleted only when the TTL expires.
 type session struct {
 	*ctl
 	client  *raft.Client
 	lease   int64
-	key     string // that it stands in line with; "": none
+	key     string // the key with which this session waits for or holds the lock; "" if none
 	expired *sim.Future[bool]
 	held    bool
 }
 
-// newSession begins a session; ttl is in seconds.
+// newSession grants a lease with a TTL in seconds and starts keeping it alive.
 func (c *ctl) newSession(cmd *command, ttl int) (*session, error) {
 	client, err := c.connect(cmd)
 	if err != nil {
@@ -48,7 +48,8 @@ func (c *ctl) newSession(cmd *command, ttl int) (*session, error) {
 	return s, nil
 }
 
-// leave is what SIGTERM and SIGINT do: the next one in line can go on at once.
+// releaseAndExit handles SIGTERM and SIGINT. It deletes the session's key so that the next waiter can proceed
+// immediately.
 func (s *session) leave(p *sim.Proc) {
 	status := 0
 	if s.key != "" {
@@ -63,7 +64,8 @@ func (s *session) leave(p *sim.Proc) {
 	s.process.Exit(status, "terminated")
 }
 
-// oldest asks for the key below a prefix that was made first, or last if it was made up to a revision.
+// findByCreateRevision returns the oldest key under prefix or, if before is positive, the newest key created at or
+// before that revision.
 func (s *session) oldest(prefix string, before int64) (*raft.RangeResponse, error) {
 	r := &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd([]byte(prefix)), Limit: 1,
 		SortTarget: raft.SortByCreateRevision, SortOrder: raft.SortAscend}
@@ -73,7 +75,8 @@ func (s *session) oldest(prefix string, before int64) (*raft.RangeResponse, erro
 	return s.client.Range(s.proc, r, forever)
 }
 
-// lineUp puts a key below prefix, and waits until no older one is there. It returns the revision of its turn.
+// acquire creates a key under prefix and waits until all older keys are gone. It returns the revision at which the lock
+// was acquired.
 func (s *session) lineUp(prefix, value string) (revision int64, err error) {
 	s.key = fmt.Sprintf("%s%x", prefix, s.lease)
 	if err := s.readable(s.key, []byte(value)); err != nil {
@@ -99,7 +102,7 @@ func (s *session) lineUp(prefix, value string) (revision int64, err error) {
 	}
 }
 
-// next waits for the first change that a watch tells, and returns its revision.
+// waitForEvent starts a watch, waits for its first event and returns the event's revision.
 func (s *session) next(request raft.WatchRequest) (revision int64, err error) {
 	first := sim.NewFuture[int64]()
 	cancel := s.client.Watch(&request, func(r *raft.WatchResponse) {
@@ -112,7 +115,8 @@ func (s *session) next(request raft.WatchRequest) (revision int64, err error) {
 	return revision, err
 }
 
-// hold prints the session's own key, and waits until its time is over.
+// hold prints the session's key and blocks until the lease expires. If the key is already gone, it returns an error
+// with the text lost.
 func (s *session) hold(lost string) error {
 	own, err := s.client.Range(s.proc, &raft.RangeRequest{Key: []byte(s.key)}, forever)
 	if err != nil {
@@ -154,7 +158,7 @@ func (c *ctl) lockCommand() *command {
 	return cmd
 }
 
-// execute runs a command while the lock is held, and ends as it does.
+// runWithLock runs a command while the lock is held, releases the lock, and propagates the command's exit status.
 func (s *session) execute(command []string, revision int64) error {
 	env := s.Env.Clone()
 	env.Set("ETCD_LOCK_KEY", s.key)
@@ -179,7 +183,7 @@ func (c *ctl) electCommand() *command {
 		case len(args) == 2 && *listen:
 			return exitf(exitBadArgs, "proposal given but -l is set")
 		}
-		const ttl = 60 // concurrency.defaultSessionTTL
+		const ttl = 60 // the default session TTL of etcd's concurrency package (defaultSessionTTL)
 		s, err := c.newSession(cmd, ttl)
 		if err != nil {
 			return err
@@ -198,7 +202,7 @@ func (c *ctl) electCommand() *command {
 	return cmd
 }
 
-// observe prints who leads, and each one that does after.
+// observe prints the current leader and each subsequent one.
 func (s *session) observe(prefix string) error {
 	for {
 		leader, err := s.oldest(prefix, 0)

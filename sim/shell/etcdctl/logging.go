@@ -11,9 +11,9 @@ import (
 
 // Models what etcdctl's client logs (client/v3/retry_interceptor.go, v3.4 to v3.6, through zap).
 
-// log writes a line of zap's JSON to standard error; fields are names and values in turn.
+// log writes a zap JSON log line to standard error. fields alternates between names and values.
 func (c *ctl) log(level, logger, caller, message string, fields ...any) {
-	if c.minor < 4 { // clientv3 logged nothing
+	if c.minor < 4 { // clientv3 did not log before v3.4
 		return
 	}
 	pairs := []any{"level", level, "ts", c.Env.Machine.Clock().Now().UTC().Format("2006-01-02T15:04:05.000000Z")}
@@ -27,7 +27,7 @@ func (c *ctl) log(level, logger, caller, message string, fields ...any) {
 	line := "{"
 	for i, value := range pairs {
 		b.Reset()
-		_ = encoder.Encode(value) // cannot fail: strings and numbers
+		_ = encoder.Encode(value) // cannot fail: the values are strings and numbers
 		separator := ","
 		if i%2 == 0 {
 			separator = ":"
@@ -37,7 +37,7 @@ func (c *ctl) log(level, logger, caller, message string, fields ...any) {
 	c.Failf(0, "%s}", strings.TrimSuffix(line, ","))
 }
 
-// at names a line of the source, which is another one in v3.6 than before.
+// sourceLocation formats file:line for a log message, using line for v3.6 and later, and before for earlier releases.
 func (c *ctl) at(file string, line, before int) string {
 	if c.minor < 6 {
 		line = before
@@ -45,9 +45,9 @@ func (c *ctl) at(file string, line, before int) string {
 	return fmt.Sprintf("%s:%d", file, line)
 }
 
-// logAttempt tells of a request that failed, maybe to be tried again.
+// logAttempt logs a failed request attempt, which may be retried.
 func (c *ctl) logAttempt(s *spec, first string, a raft.Attempt) {
-	if _, stream := a.Request.(*raft.SnapshotRequest); stream && a.Member != "" { // the caller tells of it
+	if _, stream := a.Request.(*raft.SnapshotRequest); stream && a.Member != "" { // the caller reports snapshot stream errors
 		return
 	}
 	_, address, found := strings.Cut(first, "://")
@@ -71,12 +71,12 @@ func (c *ctl) logAttempt(s *spec, first string, a raft.Attempt) {
 		"retrying of unary invoker failed", fields...)
 }
 
-// pointer is what the address of something in the program's memory looks like.
+// fakePointer returns a plausible memory address for log messages that contain one.
 func (c *ctl) pointer() uint64 {
 	return 0xc000000000 + uint64(c.process.PID)<<16 + 0x2d20
 }
 
-// peer describes the two ends of a connection as gRPC does.
+// formatPeer describes both ends of a connection as gRPC does.
 func (c *ctl) peer(s *spec, member string) string {
 	host, port, err := hardware.SplitAddress(member)
 	if member == "" || err != nil {
@@ -98,7 +98,7 @@ func (c *ctl) peer(s *spec, member string) string {
 		32768+c.process.PID%28000, security)
 }
 
-// method is the name of a request's gRPC method.
+// grpcMethod returns the full gRPC method name of a request.
 func method(request any) string {
 	service, name := "Maintenance", strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%T", request), "*raft."), "Request")
 	switch request.(type) {

@@ -33,7 +33,7 @@ func (c *ctl) alarmCommand() *command {
 	return cmd
 }
 
-// disarm ends the alarms that there are, one after the other (client/v3/maintenance.go AlarmDisarm).
+// disarm deactivates each active alarm in turn, like AlarmDisarm in client/v3/maintenance.go.
 func (c *ctl) disarm(cmd *command) (*raft.AlarmResponse, error) {
 	client, err := c.connect(cmd)
 	if err != nil {
@@ -124,7 +124,7 @@ func (c *ctl) moveLeader(cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	deadline := c.proc.Now().Add(c.global.command) // for all of it
+	deadline := c.proc.Now().Add(c.global.command) // one deadline covers all requests of the command
 	for _, endpoint := range s.endpoints {
 		client := c.dial(s, endpoint)
 		r, err := client.Status(c.proc, deadline.Sub(c.proc.Now()))
@@ -145,7 +145,7 @@ func (c *ctl) moveLeader(cmd *command, args []string) error {
 	return exitf(exitBadArgs, "no leader endpoint given at %v", s.endpoints)
 }
 
-// etcd runs a member as a service does, but in the foreground (server/etcdmain/config.go and etcd.go, v3.6).
+// etcd runs an etcd member in the foreground (server/etcdmain/config.go and etcd.go, v3.6).
 func (c *ctl) etcd() int {
 	if len(c.Args) > 1 {
 		switch first := c.Args[1]; {
@@ -167,13 +167,13 @@ func (c *ctl) etcd() int {
 	argv := append([]string{"--ksim-version=" + c.version}, c.Args[1:]...)
 	raft.MainLogging(c.process, argv, func(line *logline.Line) {
 		text := line.String()
-		if line.Caller == "" { // of the command line, which goes to nobody's log
+		if line.Caller == "" { // a command-line error, which is printed without a log header
 			text = line.Message
 		}
 		if text != "" {
 			c.Failf(0, "%s", text)
 		}
 	})
-	_, _ = sim.NewFuture[bool]().Await(c.proc, sim.Forever) // the process ends by itself
+	_, _ = sim.NewFuture[bool]().Await(c.proc, sim.Forever) // block until the member exits the process
 	return 0
 }

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models member (ctlv3/command/member_command.go, v3.6).
+// Models etcdctl member (ctlv3/command/member_command.go, v3.6).
 
 func (c *ctl) memberCommand() *command {
 	const peerURLs = "comma separated peer URLs for the %s member."
@@ -44,7 +44,7 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
 		if err != nil {
 			return err
 		}
-		// A list is linearizable from v3.5 on (v3rpc/member.go).
+		// Listing members is linearizable since v3.5 (v3rpc/member.go).
 		request := &raft.MemberListRequest{Linearizable: !local && c.minor >= 5}
 		r, err := ask[*raft.MemberListResponse](c, cmd, request, c.global.command)
 		if err != nil {
@@ -67,7 +67,7 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
 	return member
 }
 
-// parseURLs is types.NewURLs, which clientv3 calls before it asks anybody.
+// parseURLs validates a comma-separated URL list like types.NewURLs, which clientv3 calls before sending a request.
 func parseURLs(list string) ([]string, error) {
 	urls := strings.Split(list, ",")
 	for _, text := range urls {
@@ -128,7 +128,7 @@ func (c *ctl) memberAdd(cmd *command, args []string, peerURLs string, learner bo
 	return nil
 }
 
-// memberChange has a member removed, updated or promoted; done says how that is told.
+// memberChange removes, updates or promotes a member. done is the format of the success message.
 func (c *ctl) memberChange(cmd *command, args []string, done string,
 	request func(id uint64) (any, error)) error {
 	if len(args) != 1 {
@@ -149,7 +149,7 @@ func (c *ctl) memberChange(cmd *command, args []string, done string,
 	return c.show(&memberChanged{r, done, id})
 }
 
-// Answers about members.
+// Printable results of the member subcommands.
 type (
 	members       raft.MemberListResponse
 	added         raft.MemberAddResponse
@@ -160,7 +160,7 @@ type (
 	}
 )
 
-// memberJSON is pb.Member.
+// memberJSON is the JSON form of pb.Member.
 type memberJSON struct {
 	ID         uint64   `json:"ID,omitempty"`
 	Name       string   `json:"name,omitempty"`
@@ -206,7 +206,7 @@ func (r *members) fields(c *ctl) {
 	}
 }
 
-// membersAnswer is MemberListResponse, and what answers of changes say besides.
+// membersResponseJSON is the JSON form of MemberListResponse and of the responses to membership changes.
 type membersAnswer struct {
 	Header  header       `json:"header,omitempty"`
 	Member  *memberJSON  `json:"member,omitempty"`
@@ -217,10 +217,11 @@ func (r *members) json() any {
 	return membersAnswer{memberHeader(r.Header), nil, membersJSON(r.Members)}
 }
 
-// hexJSON is the list with --hex: IDs are texts, and of members less is said (printMemberListWithHexJSON).
+// hexJSON returns the member list as printed with --hex: IDs are hex strings and some fields are omitted
+// (printMemberListWithHexJSON).
 func (r *members) hexJSON() json.RawMessage {
 	quoted := func(list []string) string {
-		text, _ := json.Marshal(list) // cannot fail: strings
+		text, _ := json.Marshal(list) // marshaling strings cannot fail
 		return string(text)
 	}
 	text := fmt.Sprintf(`{"header":{"cluster_id":"%x","member_id":"%x","raft_term":%d}`, r.Header.ClusterID,

@@ -11,22 +11,22 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models the output formats of etcdctl (ctlv3/command/printer*.go, v3.6): each kind of answer defines its own format.
+// Models the output formats of etcdctl (ctlv3/command/printer*.go, v3.6): each response type defines its own formats.
 // Leaves out: protobuf.
 
-// result is an answer that can be printed.
+// result is a response that can be printed in the simple, fields and json formats.
 type result interface {
 	simple(c *ctl)
 	fields(c *ctl)
 	json() any
 }
 
-// tabled is an answer that -w table prints, too.
+// tableResult is a response that also supports -w table.
 type tabled interface {
 	table() (header []string, rows [][]string)
 }
 
-// show prints an answer as --write-out says.
+// printResult prints a response in the format selected by --write-out.
 func (c *ctl) show(r result) error {
 	switch c.global.output {
 	case "simple":
@@ -68,7 +68,7 @@ func (c *ctl) printTable(header []string, rows [][]string) {
 	table.Render()
 }
 
-// printRows is the simple form of what has a table.
+// printRows prints a table's rows as comma-separated lines, which is the simple format for such results.
 func (c *ctl) printRows(t tabled) {
 	_, rows := t.table()
 	for _, row := range rows {
@@ -76,7 +76,7 @@ func (c *ctl) printRows(t tabled) {
 	}
 }
 
-// header is pb.ResponseHeader in JSON.
+// header is the JSON form of pb.ResponseHeader.
 type header struct {
 	ClusterID uint64 `json:"cluster_id,omitempty"`
 	MemberID  uint64 `json:"member_id,omitempty"`
@@ -88,13 +88,13 @@ func headerOf(h raft.ResponseHeader) header {
 	return header{h.ClusterID, h.MemberID, h.Revision, h.RaftTerm}
 }
 
-// memberHeader is that of answers about members, which name no revision (v3rpc/member.go).
+// memberHeader returns the header of a member response, which has no revision (v3rpc/member.go).
 func memberHeader(h raft.ResponseHeader) header {
 	h.Revision = 0
 	return headerOf(h)
 }
 
-// id writes an ID in the fields format.
+// printID prints an ID in the fields format.
 func (c *ctl) id(name string, id uint64) {
 	if c.global.hex {
 		c.Printf("%q : %x\n", name, id)
@@ -112,7 +112,7 @@ func (c *ctl) headerFields(h header) {
 	c.Printf("\"RaftTerm\" : %d\n", h.RaftTerm)
 }
 
-// keyValue is mvccpb.KeyValue in JSON.
+// keyValue is the JSON form of mvccpb.KeyValue.
 type keyValue struct {
 	Key            []byte `json:"key,omitempty"`
 	CreateRevision int64  `json:"create_revision,omitempty"`

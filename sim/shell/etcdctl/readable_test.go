@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What API servers could not read is not written where they look, by no command; any other key may have any value.
+// No command may write an undecodable value to a key that API servers read. Any other key accepts any value.
 func TestObjectsThatAPIServersCannotReadAreRefused(t *testing.T) {
 	r := newRig(t)
 	r.managed = 1
-	for command, want := range map[string]string{ // any order: they do not depend on each other
+	for command, want := range map[string]string{ // any order: the test cases are independent
 		`etcdctl put /registry/pods/default/a x`:                           "expected prefix",
 		`etcdctl put /registry/example.com/things/a x`:                     "invalid character",
 		`etcdctl put /registry/pods/default/a '{"metadata":{"name":"b"}}'`: "belongs at /registry/pods//b",

@@ -16,14 +16,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// To see what differs:  go test ./sim/shell/etcdctl -v -run Recorded -recorded 100-136
+// To see the differences, run: go test ./sim/shell/etcdctl -v -run Recorded -recorded 100-136
 var shown = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
 
-// reached is how many of the recorded outputs are equal. It only rises.
+// minMatching is the number of recorded outputs that are known to match. It must never decrease.
 const reached = 263
 
-// What etcdctl and etcdutl v3.6 printed at three members with TLS, in an afternoon of all that one can do to them, is
-// what they print here, and they exit as they did: IDs, times, sizes and versions aside.
+// The recordings come from running etcdctl and etcdutl v3.6 through a wide range of operations against three members
+// with TLS. The simulated programs must produce the same output and exit statuses, apart from IDs, times, sizes and
+// versions.
 func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
 	r := newRig(t)
 	equal, all := 0, 0
@@ -80,9 +81,9 @@ func inRange(n int) bool {
 type recorded struct {
 	number        int
 	file, command string
-	took          float64 // seconds
+	took          float64 // the recorded duration in seconds
 	exit          string
-	said          string // normalised, with the exit status; "" if it was not kept
+	said          string // the normalized output and exit status; "" if the output was not recorded
 }
 
 func recordings(t *testing.T) []recorded {
@@ -108,7 +109,7 @@ func recordings(t *testing.T) []recorded {
 	return all
 }
 
-// differing are parts of outputs that are other in every cluster, in the order in which they are replaced.
+// normalizers replace the parts of the output that vary between clusters. They are applied in order.
 var differing = []struct {
 	what *regexp.Regexp
 	by   string
@@ -116,8 +117,8 @@ var differing = []struct {
 	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`), "TIME"},
 	{regexp.MustCompile(`0x[0-9a-f]{5,}`), "POINTER"},
 	{regexp.MustCompile(`LocalAddr: '[^']+'`), "LocalAddr"},
-	{regexp.MustCompile(`Peer{Addr: '[^']+'`), "Peer{Addr"}, // whose turn it was
-	// A server that refuses a client's certificate closes the connection; what the client notices first is chance.
+	{regexp.MustCompile(`Peer{Addr: '[^']+'`), "Peer{Addr"}, // the address depends on round-robin order
+	// A server closes the connection when it rejects a client certificate; which error the client sees first is a race.
 	{regexp.MustCompile(`write tcp \S+: write: broken pipe|connection error: desc = \\"error reading server preface: ` +
 		`remote error: tls: [a-z ]+\\"`), "REFUSED"},
 	{regexp.MustCompile(`3\.6\.\d+`), "3.6.N"},
@@ -138,14 +139,14 @@ var differing = []struct {
 	{regexp.MustCompile(`(?m)[ \t]+$`), ""},
 }
 
-// normalise makes what a command printed comparable with what it printed at other members.
+// normalize makes a command's output comparable across clusters.
 func normalise(command, stdout, stderr, exit string) string {
-	stderr = regexp.MustCompile(`(?m)^ksim: .*\n`).ReplaceAllString(stderr, "") // advice, which real programs lack
+	stderr = regexp.MustCompile(`(?m)^ksim: .*\n`).ReplaceAllString(stderr, "") // drop ksim's advice, which the real programs do not print
 	for _, d := range differing {
 		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
 	}
 	if regexp.MustCompile(`member list|--cluster|endpoint health`).MatchString(command) {
-		stdout, stderr = sorted(stdout), sorted(stderr) // by IDs, or by who answered first
+		stdout, stderr = sorted(stdout), sorted(stderr) // the line order depends on member IDs or on response times
 	}
 	return stdout + "--- stderr\n" + stderr + "--- exit " + exit + "\n"
 }
@@ -156,7 +157,7 @@ func sorted(text string) string {
 	return strings.Join(lines, "")
 }
 
-// befores is what stood in the recorded script between the commands, by the command that it came before.
+// setupBefore maps a command's number to the steps that the recording script performed before it.
 var befores = map[int]func(*rig){
 	1:  func(r *rig) { r.lead(1) },
 	37: func(r *rig) { r.must("for i in 1 2 3 4; do etcdctl put /registry/pods/default/p$i v$i; done") },

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Snapshots are restored by etcdctl up to v3.5, with a word of warning in the last; v3.6 prints how it is used.
+// etcdctl restores snapshots up to v3.5, which adds a deprecation warning. In v3.6 it only prints its usage.
 func TestRestoreMovedFromOneProgramToTheOther(t *testing.T) {
 	r := newRig(t)
 	r.must("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 etcdctl snapshot save snap.db")
@@ -34,7 +34,7 @@ func TestRestoreMovedFromOneProgramToTheOther(t *testing.T) {
 	}
 }
 
-// A backup without certificates waits forever. If it is interrupted, the file that it leaves is no backup.
+// A snapshot save without certificates hangs forever. If it is interrupted, it leaves only the unusable .part file.
 func TestInterruptedSnapshotLeavesItsTemporaryFile(t *testing.T) {
 	r := newRig(t)
 	r.must("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
@@ -47,7 +47,7 @@ func TestInterruptedSnapshotLeavesItsTemporaryFile(t *testing.T) {
 	require.False(t, r.machine.Disk().Exists(dir+"/x.db.part"))
 }
 
-// Up to v3.3 etcdctl speaks the second API unless it is told otherwise; from v3.6 on there is no other than the third.
+// Up to v3.3, etcdctl defaults to the v2 API. Since v3.6, it supports only the v3 API.
 func TestVersionsOfTheAPIAreChosenByAVariable(t *testing.T) {
 	r := newRig(t)
 	for _, c := range []struct {
@@ -68,7 +68,7 @@ func TestVersionsOfTheAPIAreChosenByAVariable(t *testing.T) {
 	}
 }
 
-// A file that is not a certificate, a key of another one, half a pair: all are told before anybody is asked.
+// An invalid certificate, a mismatched key or an incomplete pair is reported before any request is sent.
 func TestWrongFilesAreToldAtOnce(t *testing.T) {
 	r := newRig(t)
 	r.must("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY; echo no > text")
@@ -87,7 +87,8 @@ func TestWrongFilesAreToldAtOnce(t *testing.T) {
 	}
 }
 
-// A member can be started by hand, and ends with what started it; the words that a course puts behind etcd are refused.
+// A member can be started manually and exits with its parent command. Subcommands that course notes mistakenly pass to
+// etcd are rejected.
 func TestMembersRunInTheForeground(t *testing.T) {
 	r := newRig(t)
 	_, stderr, exit := r.enter("timeout 5 etcd --data-dir new --listen-peer-urls http://127.0.0.1:1 " +
@@ -103,7 +104,7 @@ func TestMembersRunInTheForeground(t *testing.T) {
 	require.Contains(t, stderr, " E | etcdmain: error verifying flags, 'snapshot' is not a valid flag. See 'etcd --help'.\n")
 }
 
-// Up to v3.3 the client waits for a connection for --dial-timeout alone, and says what kept it from one.
+// Up to v3.3, the client waits only --dial-timeout for a connection and then reports the connection error.
 func TestOldClientsGiveUpWhenTheyAreNotConnected(t *testing.T) {
 	r := newRig(t)
 	r.release = "v1.13"

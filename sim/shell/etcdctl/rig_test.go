@@ -20,16 +20,16 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// rig is what the recorded commands were typed at: members on ports of one machine, with TLS.
+// testCluster reproduces the setup of the recordings: etcd members with TLS on different ports of one machine.
 type rig struct {
-	admin.Cluster // nil: only what follows is there
+	admin.Cluster // nil; testCluster implements only the methods that etcdctl needs
 	t             *testing.T
 	kernel        *sim.Kernel
 	machine       *hardware.Machine
 	members       map[int]*hardware.Process
 	session       *shell.Session
 	release       string
-	managed       int // how many API servers are said to be there
+	managed       int // the number of control plane machines that Spec reports
 }
 
 const dir = "/root/truth"
@@ -76,7 +76,8 @@ func (r *rig) write(name, text string) {
 
 func peerURL(n int) string { return fmt.Sprintf("https://127.0.0.1:%d", 27400+2*n) }
 
-// start starts a member; those that join name all that they are to find.
+// start starts member n with the given --initial-cluster-state. A joining member lists all members that it expects to
+// find.
 func (r *rig) start(n int, state string) {
 	var cluster []string
 	for i := 1; i <= max(3, n); i++ {
@@ -90,12 +91,12 @@ func (r *rig) startWith(n int, state, cluster, data string) {
 	argv := []string{"--ksim-version=3.6.16", "--name=etcd-" + strconv.Itoa(n), "--data-dir=" + dir + "/" + data,
 		"--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peerURL(n),
 		"--initial-advertise-peer-urls=" + peerURL(n), "--initial-cluster=" + cluster, "--initial-cluster-state=" + state,
-		"--initial-cluster-token=a2", // their IDs are in the order of the recorded ones
+		"--initial-cluster-token=a2", // with this token, the member IDs sort like the recorded ones
 		"--cert-file=" + dir + "/server.crt", "--trusted-ca-file=" + dir + "/ca.crt", "--client-cert-auth"}
 	r.members[n] = r.machine.Start("etcd", func(p *hardware.Process) { raft.MainLogging(p, argv, r.logTo(n)) })
 }
 
-// logTo keeps a member's log in a file, as the recorded script did.
+// logTo returns a logger that writes member n's log to a file, as the recording script did.
 func (r *rig) logTo(n int) func(*logline.Line) {
 	name := fmt.Sprintf("%s/etcd-%d.log", dir, n)
 	before, _ := r.machine.Disk().ReadFile(name)
@@ -103,17 +104,18 @@ func (r *rig) logTo(n int) func(*logline.Line) {
 	return func(line *logline.Line) {
 		lines = append(lines, line)
 		written := lines
-		_ = r.machine.Disk().Write(name, &hardware.Rendered{Text: func() []byte { // there is space
+		_ = r.machine.Disk().Write(name, &hardware.Rendered{Text: func() []byte { // cannot fail: the disk is not full
 			text := written[0].String()
 			for _, l := range written[1:] {
 				text += l.String() + "\n"
 			}
-			return []byte(strings.ReplaceAll(text, dir+"/", "")) // the recorded ones ran there
+			return []byte(strings.ReplaceAll(text, dir+"/", "")) // the recorded members ran in workDir and logged relative paths
 		}})
 	}
 }
 
-// small starts the member that ran full, in place of all others: without TLS, for a megabyte.
+// startSmallMember replaces all members with one that has no TLS and a 1 MB quota, for the recordings of a full
+// database.
 func (r *rig) small() {
 	for n := range r.members {
 		r.kill(n)
@@ -122,7 +124,7 @@ func (r *rig) small() {
 	r.must("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
 }
 
-// plain starts a member without TLS, which is all that is asked from then on.
+// startPlainMember starts a member without TLS and makes it the only endpoint.
 func (r *rig) plain(name string, port int, more ...string) {
 	client, peer := fmt.Sprintf("http://127.0.0.1:%d", port), fmt.Sprintf("http://127.0.0.1:%d", port+1)
 	argv := append([]string{"--ksim-version=3.6.16", "--name=" + name, "--data-dir=" + dir + "/" + name,
@@ -140,7 +142,7 @@ func (r *rig) server(n int) *raft.Server {
 	return s
 }
 
-// lead makes a member the leader.
+// makeLeader moves leadership to member n.
 func (r *rig) lead(n int) {
 	r.must(fmt.Sprintf("etcdctl move-leader %x || true", r.server(n).MemberID()))
 	r.sleep(time.Second)
@@ -152,7 +154,7 @@ func (r *rig) removeUnstarted() {
 	}
 }
 
-// spoil makes the files that the recorded script had made from snap.db.
+// writeCorruptFiles creates the damaged files that the recording script derived from snap.db.
 func (r *rig) spoil() {
 	disk := r.machine.Disk()
 	disk.MakeDir(dir + "/rest-empty")
@@ -179,7 +181,7 @@ var (
 	awk      = regexp.MustCompile(`\$\(etcdctl endpoint status \| awk [^)]*"(true|false)"\{print \$(\d)(;exit)?\}'\)`)
 )
 
-// enter types a command. What the language does not have is done for it.
+// runCommand runs a recorded command line, emulating the parts that the simulated shell cannot run.
 func (r *rig) enter(command string) (stdout, stderr string, exit int) {
 	for _, m := range numbers.FindAllStringSubmatch(killing.FindString(command), -1) {
 		n, _ := strconv.Atoi(m[1])

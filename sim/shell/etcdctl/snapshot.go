@@ -13,8 +13,8 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models etcdctl snapshot (ctlv3/command/snapshot_command.go, client/v3/snapshot/v3_snapshot.go, v3.6), which restores,
-// too, up to v3.5.
+// Models etcdctl snapshot (ctlv3/command/snapshot_command.go, client/v3/snapshot/v3_snapshot.go, v3.6), including the
+// restore and status subcommands that it had up to v3.5.
 
 const snapshotExample = `  # Save snapshot to a given file
   etcdctl snapshot save /backup/etcd-snapshot.db
@@ -79,7 +79,7 @@ func (c *ctl) snapshotSave(cmd *command, args []string) error {
 	var unconnected *exit
 	if errors.As(err, &unconnected) && c.minor < 4 {
 		if c.minor < 3 && c.handshakeError != nil && !s.credentials.TLS {
-			// This client counts as connected as soon as the port is open.
+			// The v3.2 client considers itself connected as soon as the port is open.
 			return exitf(exitInterrupted, "rpc error: code = Unavailable desc = transport is closing")
 		}
 		return unconnected
@@ -94,7 +94,7 @@ func (c *ctl) snapshotSave(cmd *command, args []string) error {
 	return nil
 }
 
-// save is snapshot.SaveWithVersion: the database of one member goes into a file.
+// saveSnapshot downloads one member's database to a file, like snapshot.SaveWithVersion.
 func (c *ctl) save(s *spec, name string, within time.Duration) (version string, err error) {
 	if len(s.endpoints) != 1 {
 		return "", fmt.Errorf("snapshot must be requested to one selected node, not multiple %v", s.endpoints)
@@ -116,7 +116,7 @@ func (c *ctl) save(s *spec, name string, within time.Duration) (version string, 
 	return version, err
 }
 
-// receive streams a member's database into the temporary file, and gives that its name.
+// receiveSnapshot streams a member's database into a temporary file and renames that to name.
 func (c *ctl) receive(client *raft.Client, s *spec, name string, within time.Duration) (version string, err error) {
 	disk, part := c.Env.Machine.Disk(), c.Env.Path(name+".part")
 	c.log("info", "", c.at("snapshot/v3_snapshot.go", 83, 65), "created temporary db file", "path", name+".part")
@@ -146,17 +146,18 @@ func (c *ctl) receive(client *raft.Client, s *spec, name string, within time.Dur
 	return r.Content.Version(), nil
 }
 
-// snapshotBandwidth is how many bytes a second a member streams. chosen: a gigabit network.
+// snapshotBandwidth is the rate at which a member streams a snapshot, in bytes per second. An estimate for a gigabit
+// network; not measured.
 const snapshotBandwidth = 100 << 20
 
-// sync waits until a file is on the disk.
+// syncFile blocks until a file has been flushed to disk.
 func (c *ctl) sync(file string) {
 	done := sim.NewFuture[bool]()
 	c.Env.Machine.Disk().Sync(file, c.process.Scope(), func(err error) { done.Resolve(true, err) })
 	_, _ = done.Await(c.proc, sim.Forever) // cannot fail: the file was just written
 }
 
-// open reads a file that holds a database. Errors name it as the reader does.
+// openDatabase reads a database file. verb ("open" or "stat") is the operation named in the error for a missing file.
 func (c *ctl) open(name, verb string) (*raft.Database, error) {
 	content, err := c.Env.Machine.Disk().Read(c.Env.Path(name))
 	if err != nil {
@@ -165,7 +166,7 @@ func (c *ctl) open(name, verb string) (*raft.Database, error) {
 	if db, ok := content.(*raft.Database); ok {
 		return db, nil
 	}
-	const pages = 8192 // two pages of 4096 bytes (bbolt/db.go Open)
+	const pages = 8192 // the minimum size: two pages of 4096 bytes (Open in bbolt/db.go)
 	if content.Size() < pages {
 		return nil, fmt.Errorf("file size too small %d", content.Size())
 	}

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models txn (ctlv3/command/txn_command.go and util.go, v3.6).
+// Models etcdctl txn (ctlv3/command/txn_command.go and util.go, v3.6).
 
 func (c *ctl) txnCommand() *command {
 	cmd := &command{Use: "txn [options]", Short: "Txn processes all the requests in one transaction",
@@ -137,7 +137,7 @@ func argify(line string) []string {
 	return args
 }
 
-// parseCompare reads a condition: mod("key") > "0".
+// parseCompare parses a transaction condition such as mod("key") > "0".
 func parseCompare(line string) (cmp raft.Compare, err error) {
 	target, rest, found := strings.Cut(line, "(")
 	if !found {
@@ -149,7 +149,7 @@ func parseCompare(line string) (cmp raft.Compare, err error) {
 	} else if err != nil {
 		return cmp, fmt.Errorf("malformed comparison: %s (%w)", line, err)
 	}
-	relation := slices.Index([]string{"=", ">", "<", "!="}, op) // as raft.CompareResult counts
+	relation := slices.Index([]string{"=", ">", "<", "!="}, op) // in the order of the raft.CompareResult constants
 	if relation < 0 {
 		return cmp, fmt.Errorf("Unknown result op")
 	}
@@ -175,10 +175,11 @@ func parseCompare(line string) (cmp raft.Compare, err error) {
 	return cmp, nil
 }
 
-// transacted is the answer to a transaction.
+// txnResult is the printable result of a transaction.
 type transacted raft.TxnResponse
 
-// part is the answer to one of its operations, whose header has the revision alone (etcdserver/txn/txn.go).
+// opResult returns the result of the transaction's i-th operation, whose header contains only the revision
+// (etcdserver/txn/txn.go).
 func (r *transacted) part(i int) result {
 	op, header := &r.Responses[i], raft.ResponseHeader{Revision: r.Header.Revision}
 	switch {

@@ -11,14 +11,14 @@ import (
 
 // Models the help of etcdctl (pkg/cobrautl/help.go, v3.6).
 
-// command is a node of the tree of commands. The real programs are made with the same library, so that what it says of
-// wrong flags and unknown commands is what they say.
+// command is an alias for cobra.Command. The real programs also use cobra, so errors about invalid flags and unknown
+// commands match theirs.
 type command = cobra.Command
 
-// exactlyOne is the rule of a command with one argument.
+// exactlyOneArg is a cobra argument validator that requires one argument.
 func exactlyOne(cmd *command, args []string) error { return cobra.ExactArgs(1)(cmd, args) }
 
-// usage writes how a command is used, always to standard output.
+// usage prints a command's help, always to standard output.
 func (c *ctl) usage(cmd *command) error {
 	var b strings.Builder
 	name := cmd.Name()
@@ -58,7 +58,7 @@ func (c *ctl) usage(cmd *command) error {
 
 func indent(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }
 
-// nameBelow is how a command is typed after another one.
+// relativeCommandPath returns the words that select cmd, starting below the command start.
 func nameBelow(cmd, start *command) string {
 	name := cmd.Name()
 	for cmd.HasParent() && cmd.Parent().Name() != start.Name() {
@@ -100,11 +100,12 @@ func flagUsages(flags *pflag.FlagSet) string {
 	return b.String()
 }
 
-// addOthers adds the commands that are there but not modelled: they are listed, and say so.
+// addUnmodeledCommands adds check, and stubs for the etcdctl commands that are not modeled. The stubs appear in the
+// help and fail when run.
 func (c *ctl) addOthers(root *command) {
 	refuse := func(use, short string) *command {
 		return flagged(&command{Use: use, Short: short,
-			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, // refuse the command, not one of its flags
+			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, // report that the command is not modeled, rather than an unknown flag
 			Run: c.run(func(cmd *command, _ []string) error {
 				return exitf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
 			})})
@@ -147,7 +148,7 @@ func (c *ctl) addOthers(root *command) {
 	}
 }
 
-// flagged gives a command that is not modelled its flags, for its help.
+// withHelpFlags defines the flags of an unmodeled command so that its help is complete.
 func flagged(cmd *command) *command {
 	f := cmd.Flags()
 	switch name, _, _ := strings.Cut(cmd.Use, " "); name {

@@ -9,14 +9,14 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models watch (ctlv3/command/watch_command.go, v3.6). It ends when it is killed, as by timeout, or when the member
-// cancels it. Leaves out: the interactive mode.
+// Models etcdctl watch (ctlv3/command/watch_command.go, v3.6). It runs until it is killed, for example by timeout, or
+// until the member cancels the watch. Leaves out: interactive mode.
 
-// watchFlags are those of watch.
+// watchFlags holds the flags of the watch command.
 type watchFlags struct {
 	raft.WatchRequest
 	prefix bool
-	exec   []string // run for each event
+	exec   []string // the command to run for each event
 }
 
 func (c *ctl) watchCommand() *command {
@@ -47,7 +47,7 @@ func (c *ctl) watchCommand() *command {
 
 var errBadArgsNum = errors.New("bad number of arguments")
 
-// watchRange sets what is watched from the arguments or the variables in their place.
+// watchRange sets the watched key range from the arguments or the ETCDCTL_WATCH_* variables.
 func (c *ctl) watchRange(w *watchFlags, args []string) error {
 	if i := slices.Index(c.Args, "--"); i == len(c.Args)-1 {
 		return errors.New("bad number of arguments (found separator --, but no commands)")
@@ -80,13 +80,13 @@ func (c *ctl) watchRange(w *watchFlags, args []string) error {
 	if len(args) == 2 {
 		w.RangeEnd = []byte(args[1])
 	}
-	if len(w.Key) == 0 { // clientv3 watches from the first key on
+	if len(w.Key) == 0 { // clientv3 treats an empty key as the lowest key
 		w.Key = []byte{0}
 	}
 	return nil
 }
 
-// watch prints what comes until the watch has ended.
+// watch prints events until the watch ends.
 func (c *ctl) watch(client *raft.Client, w *watchFlags) error {
 	responses := sim.NewQueue[*raft.WatchResponse](c.proc.Kernel())
 	client.Watch(&w.WatchRequest, func(r *raft.WatchResponse) {
@@ -118,7 +118,7 @@ func (c *ctl) watch(client *raft.Client, w *watchFlags) error {
 	}
 }
 
-// runFor runs a command that is told of an event by variables.
+// execForEvent runs a command with the event's details in environment variables.
 func (c *ctl) runFor(command []string, r *raft.WatchResponse, e *raft.Event) error {
 	if len(command) == 0 {
 		return nil
@@ -135,7 +135,7 @@ func (c *ctl) runFor(command []string, r *raft.WatchResponse, e *raft.Event) err
 	return nil
 }
 
-// watched is one message of a watch.
+// watchResult is one printable watch response.
 type watched raft.WatchResponse
 
 func eventName(e *raft.Event) string {

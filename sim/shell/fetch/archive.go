@@ -16,11 +16,11 @@ type archive struct{ members []member }
 
 type member struct {
 	path    string
-	content hardware.Content // nil: it is a directory
+	content hardware.Content // nil for a directory
 	runs    bool
 }
 
-// Size returns the length in bytes; programs shrink to about a third.
+// Size returns the archive's compressed size in bytes, assuming that binaries shrink to a third.
 func (a *archive) Size() int64 {
 	size := int64(0)
 	for _, m := range a.members {
@@ -31,12 +31,12 @@ func (a *archive) Size() int64 {
 	return size
 }
 
-// Models tar (GNU tar 1.35) creating, listing and unpacking archives. In a pipe, an archive has the real format.
-// Leaves out: owners, links, times, permissions other than that to execute.
+// Models tar (GNU tar 1.35) creating, listing and unpacking archives. An archive written to a pipe has the real tar
+// format. Leaves out: owners, links, timestamps, and permissions other than execute.
 func tar(c *call) int {
 	const trouble = 2
 	args := append([]string(nil), c.Args[1:]...)
-	if len(args) > 0 && !strings.HasPrefix(args[0], "-") { // tar xzf FILE
+	if len(args) > 0 && !strings.HasPrefix(args[0], "-") { // old-style options without a dash, as in: tar xzf FILE
 		args[0] = "-" + args[0]
 	}
 	f := pflag.NewFlagSet("tar", pflag.ContinueOnError)
@@ -100,7 +100,7 @@ func tar(c *call) int {
 	})
 }
 
-// pack makes an archive of files and directories, and stores it.
+// pack creates an archive of the named files and directories, and passes it to store.
 func pack(c *call, names []string, dir string, store func(*archive) error) int {
 	const trouble = 2
 	if len(names) == 0 {
@@ -130,7 +130,7 @@ func pack(c *call, names []string, dir string, store func(*archive) error) int {
 		for _, at := range members {
 			content, err := disk.Read(at)
 			if err != nil {
-				continue // a log that a program is writing
+				continue // skip unreadable files, such as a log that is being written
 			}
 			member := member{strings.TrimPrefix(path.Clean(name), "/") + strings.TrimPrefix(at, full), content,
 				disk.Executable(at)}
@@ -146,7 +146,7 @@ func pack(c *call, names []string, dir string, store func(*archive) error) int {
 	return status
 }
 
-// store writes an archive to a file, or to standard output if that is "-".
+// store writes the archive to a file, or to standard output if file is "-".
 func (a *archive) store(c *call, file string, verbose, zipped bool) error {
 	names := c.Stdout
 	if file == "-" {
@@ -166,7 +166,7 @@ func (a *archive) store(c *call, file string, verbose, zipped bool) error {
 	return a.encode(c.Stdout, zipped, c.Env.Machine.Clock().Now())
 }
 
-// unpack does something with each member that is wanted, all if none is named.
+// forEachMember calls do for each wanted member, or for all members if wanted is empty. It returns tar's exit status.
 func (a *archive) unpack(c *call, wanted []string, do func(member) error) int {
 	found := map[string]bool{}
 	for _, m := range a.members {
@@ -191,8 +191,8 @@ func (a *archive) unpack(c *call, wanted []string, do func(member) error) int {
 	return 0
 }
 
-// save writes a new file in the place of what was there; without content, it makes a directory. Errors:
-// hardware.ErrNoSpace.
+// extractFile replaces the named file with content, or creates a directory if content is nil. It returns
+// hardware.ErrNoSpace if the disk is full.
 func save(c *call, name string, content hardware.Content, runs bool) error {
 	disk, full := c.Env.Machine.Disk(), c.Env.Path(name)
 	if content == nil {

@@ -13,15 +13,15 @@ import (
 	"ksim/sim/hardware"
 )
 
-// errNotModelled is the error for a member that ksim cannot put into a real archive, or take out of one.
+// errNotModeled is returned for content that ksim cannot convert to or from the real tar format.
 var errNotModelled = errors.New("not modelled by ksim")
 
-// largestArchive is how many bytes an archive may unpack to: they are all kept in memory. chosen.
+// maxArchiveSize limits the unpacked size of an archive, in bytes. A heuristic: the whole content is kept in memory.
 const largestArchive = 256 << 20
 
-// encode writes an archive in the real format.
+// encode writes the archive in the real tar format, compressed with gzip if zipped is true.
 func (a *archive) encode(to io.Writer, zipped bool, now time.Time) error {
-	var all bytes.Buffer // it takes everything, so that no write below can fail
+	var all bytes.Buffer // writes to a buffer cannot fail, so their errors are ignored below
 	w := ustar.NewWriter(&all)
 	for _, m := range a.members {
 		data, ok := hardware.BytesOf(m.content)
@@ -47,7 +47,7 @@ func (a *archive) encode(to io.Writer, zipped bool, now time.Time) error {
 	return errors.Join(err, z.Close())
 }
 
-// decodeArchive reads an archive in the real format, compressed or not.
+// decodeArchive parses an archive in the real tar format, with or without gzip compression.
 func decodeArchive(data []byte) (*archive, error) {
 	var from io.Reader = bytes.NewReader(data)
 	if z, err := gzip.NewReader(bytes.NewReader(data)); err == nil {

@@ -14,14 +14,14 @@ import (
 	"ksim/sim/hardware"
 )
 
-// curling is what curl was asked for.
+// curlRun holds the options and exit status of one curl invocation.
 type curling struct {
 	*call
 	follow, silent, fail, showErrors, insecure, verbose *bool
 	head, include                                       *bool
 	named                                               *int
 	output, format, authority, cert, method             *string
-	connect, within                                     *string // seconds
+	connect, within                                     *string // timeouts in seconds
 	headers                                             *[]string
 	status                                              int
 }
@@ -41,7 +41,7 @@ func curl(c *call) int {
 	x.authority, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
 	x.connect, x.within = f.String("connect-timeout", "0", ""), f.StringP("max-time", "m", "0", "")
 	x.headers = f.StringArrayP("header", "H", nil, "")
-	f.String("key", "", "") // it belongs to the certificate
+	f.String("key", "", "") // ignored: the certificate alone identifies the client
 	for _, name := range []string{"http1.1", "http2", "compressed"} {
 		f.Bool(name, false, "")
 	}
@@ -78,7 +78,7 @@ func curl(c *call) int {
 	return x.status
 }
 
-// say tells of what went wrong with a URL, in curl's words and with its code.
+// reportError prints a curl error message for a URL and sets the exit status to code.
 func (x *curling) say(code int, format string, args ...any) {
 	x.status = code
 	if !*x.silent || *x.showErrors {
@@ -86,7 +86,7 @@ func (x *curling) say(code int, format string, args ...any) {
 	}
 }
 
-// ask gets a page of a server inside.
+// getInternal requests a URL from a server in the simulated cluster.
 func (x *curling) ask(u *url.URL, address, to string) {
 	a := asking{call: x.call, url: u, address: address, insecure: *x.insecure, cert: *x.cert, agent: "curl/8.5.0"}
 	var wrong error
@@ -141,7 +141,7 @@ func (x *curling) ask(u *url.URL, address, to string) {
 	x.report(r, u, took)
 }
 
-// explain says why there was no answer.
+// reportRequestError translates a failed request into curl's error message and exit status.
 func (x *curling) explain(err error, host string, port int, took time.Duration, late bool) {
 	failed := fmt.Sprintf("Failed to connect to %s port %d after %d ms: ", host, port, took.Milliseconds())
 	switch {
@@ -168,7 +168,7 @@ func (x *curling) explain(err error, host string, port int, took time.Duration, 
 	}
 }
 
-// report writes what -w asks for.
+// printWriteOut prints the -w format with its variables expanded.
 func (x *curling) report(r reply, u *url.URL, took time.Duration) {
 	if *x.format == "" {
 		return
@@ -180,7 +180,7 @@ func (x *curling) report(r reply, u *url.URL, took time.Duration) {
 		"%{remote_ip}", u.Hostname(), "%{content_type}", r.kind, "%{exitcode}", fmt.Sprint(x.status)).Replace(*x.format))
 }
 
-// fetch gets what was published on the internet.
+// getExternal downloads a URL from the simulated internet.
 func (x *curling) fetch(address, to string) {
 	a, took, err := get(x.call, address, *x.follow)
 	switch {
@@ -194,7 +194,7 @@ func (x *curling) fetch(address, to string) {
 	}
 }
 
-// deliver writes an answer to a file, or to standard output.
+// writeBody writes a response body to a file or to standard output.
 func (x *curling) deliver(content hardware.Content, to string, took time.Duration) {
 	if to == "" || to == "-" {
 		text, ok := content.(hardware.Bytes)
@@ -219,7 +219,7 @@ func (x *curling) deliver(content hardware.Content, to string, took time.Duratio
 	}
 }
 
-// meter is curl's progress at its end.
+// progressMeter returns the final state of curl's progress meter.
 func meter(size int64, took time.Duration) string {
 	short := func(n int64) string {
 		if n < 100_000 {

@@ -12,14 +12,14 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models dig and nslookup of BIND 9.18, which use a new socket for each attempt, and nslookup of BusyBox, which repeats
-// a question once on the same socket. Leaves out: types other than A and PTR; that BusyBox from 1.29 on also prints
-// the search domains that fail, and does not use them for names with a dot.
+// Models dig and nslookup of BIND 9.18, which use a new socket for each attempt, and nslookup of BusyBox, which retries
+// a query once on the same socket. Leaves out: record types other than A and PTR, and the behavior of BusyBox since
+// 1.29, which also prints the search domains that fail and skips them for names with a dot.
 
-// recordTTL is that of kubeadm's Corefile.
+// recordTTL is the TTL of cluster DNS records in kubeadm's Corefile.
 const recordTTL = 30 * time.Second
 
-// findPatiently is find with attempts of their own, each of which says how it has failed.
+// findWithRetries is like find, but uses a new socket for each attempt and prints each failure.
 func (r *resolver) findPatiently(name string, attempts int) (found record, ok bool) {
 	r.attempts = 1
 	for range attempts {
@@ -43,7 +43,8 @@ func (r *resolver) findPatiently(name string, attempts int) (found record, ok bo
 	return found, false
 }
 
-// useServer has the resolver ask another server, given by name or address.
+// useServer makes the resolver query the server with the given name or address. It returns false if the name cannot be
+// resolved.
 func (r *resolver) useServer(name string) bool {
 	address, err := Resolve(r.call, name)
 	r.servers = []string{address}
@@ -116,21 +117,21 @@ func printRecord(c *call, asked string, found record) int {
 	return 0
 }
 
-// digging is what dig was asked for.
+// digRun holds the options of one dig invocation.
 type digging struct {
 	*resolver
 	name                  string
 	tries                 int
-	short, plain, reverse bool // plain: only the answers
+	short, plain, reverse bool // plain is set by +noall and prints only the answer records
 }
 
-// parse reads the command line, and returns a word that it does not know, "" if there is none.
+// parse parses dig's arguments. It returns the first unknown argument, or "" if all are valid.
 func (d *digging) parse(args []string) string {
 	search, seconds := d.search, 0
 	d.search = nil
 	for _, word := range args {
 		option, value, _ := strings.Cut(word, "=")
-		switch number, _ := strconv.Atoi(value); option { // what is no number is 0
+		switch number, _ := strconv.Atoi(value); option { // a non-numeric value yields 0
 		case "+short":
 			d.short = true
 		case "+noall":

@@ -18,38 +18,38 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// Models how a program in a container finds an address: /etc/hosts, then the servers of /etc/resolv.conf with its
-// search domains and options (resolv/res_send.c and res_query.c of glibc 2.36, src/network/res_msend.c of musl 1.2),
-// and the records of CoreDNS's plugin kubernetes (v1.12). A resolver repeats a question on the same UDP socket, so it
-// reaches the same pod until kube-proxy removes that endpoint. Leaves out: names of the internet, SRV records, the
-// Corefile, the delay of CoreDNS's watches and cache. Without the add-on, the usual address of CoreDNS always answers.
+// Models name resolution in a container: /etc/hosts, then the servers of /etc/resolv.conf with its search domains and
+// options (resolv/res_send.c and res_query.c of glibc 2.36, src/network/res_msend.c of musl 1.2), and the records of
+// CoreDNS's kubernetes plugin (v1.12). A resolver retries a query on the same UDP socket, so it reaches the same pod
+// until kube-proxy removes that endpoint. Leaves out: internet names, SRV records, the Corefile, and the delay of
+// CoreDNS's watches and cache. Without the add-on, the default CoreDNS address always responds.
 
-// Errors of Resolve, in the words of getaddrinfo.
+// Errors returned by Resolve, with the wording of getaddrinfo.
 var (
 	errNoName  = errors.New("Name or service not known")
 	errNoReply = errors.New("Temporary failure in name resolution")
 )
 
 const (
-	usualDNS = "10.96.0.10" // where pods expect the cluster's DNS
-	siteDNS  = "10.0.0.1"   // in the resolv.conf of machines; it knows their names, and never fails
+	usualDNS = "10.96.0.10" // the address at which pods expect the cluster DNS
+	siteDNS  = "10.0.0.1"   // the name server in machines' resolv.conf; it resolves machine names and never fails
 )
 
-// inCluster reports whether a name server is taken to be one of the cluster's.
+// isClusterDNS reports whether a name server address is assumed to belong to the cluster.
 func inCluster(server string) bool {
-	ip, _ := netip.ParseAddr(server) // what is no address is not private
+	ip, _ := netip.ParseAddr(server) // an invalid address is not private
 	return ip.IsPrivate() && server != siteDNS
 }
 
-// resolver is what /etc/resolv.conf says; the defaults are those of resolv.conf(5).
+// resolver is a DNS stub resolver configured from /etc/resolv.conf, with the defaults of resolv.conf(5).
 type resolver struct {
 	*call
 	servers, search []string
 	dots, attempts  int
-	timeout         time.Duration // of one attempt
+	timeout         time.Duration // timeout of a single attempt
 	tcp             bool
 	musl            bool
-	aliases         int // that it has followed
+	aliases         int // number of CNAMEs followed so far
 }
 
 func newResolver(c *call) *resolver {
@@ -69,21 +69,21 @@ func newResolver(c *call) *resolver {
 		r.servers = []string{siteDNS}
 	}
 	r.musl = strings.Contains(r.file("/etc/os-release"), "ID=alpine")
-	if r.musl { // all attempts share the time
+	if r.musl { // musl splits the timeout among all attempts
 		r.timeout, r.tcp = r.timeout/time.Duration(r.attempts), false
 	}
 	return r
 }
 
 func (r *resolver) file(name string) string {
-	text, _ := r.Env.Machine.Disk().ReadFile(r.Env.Path(name)) // a missing file says nothing
+	text, _ := r.Env.Machine.Disk().ReadFile(r.Env.Path(name)) // treat a missing file as empty
 	return string(text)
 }
 
 func (r *resolver) setOptions(options []string) {
 	for _, option := range options {
 		name, value, _ := strings.Cut(option, ":")
-		switch n, _ := strconv.Atoi(value); name { // what is no number is 0
+		switch n, _ := strconv.Atoi(value); name { // a non-numeric value yields 0
 		case "ndots":
 			r.dots = n
 		case "timeout":
@@ -96,14 +96,14 @@ func (r *resolver) setOptions(options []string) {
 	}
 }
 
-// Resolve returns the address of a name for a program in a container. On a machine it returns the name: the network
-// knows those of the machines.
+// Resolve returns the address of a host name for a program in a container. Outside containers it returns the name
+// unchanged, because the simulated network accepts machine names.
 func Resolve(c *call, name string) (string, error) {
 	switch _, notAddress := netip.ParseAddr(name); {
 	case c.Env.HostPath == nil:
 		return name, nil
 	case name == "localhost" || strings.HasPrefix(name, "127.") || name == "0.0.0.0":
-		return cmp.Or(c.Env.Address, "127.0.0.1"), nil // a pod has a network of its own, or that of its machine
+		return cmp.Or(c.Env.Address, "127.0.0.1"), nil // loopback is the pod's own address, or the machine's for a host network pod
 	case notAddress == nil:
 		return name, nil
 	}
@@ -115,7 +115,7 @@ func Resolve(c *call, name string) (string, error) {
 	}
 	found, err := r.find(name)
 	if errors.Is(err, hardware.ErrDialTimeout) && !r.musl && len(r.candidates(name)) > 1 {
-		found, err = r.find(name + ".") // glibc gives up the search domains, and asks for the name itself
+		found, err = r.find(name + ".") // after a timeout, glibc skips the remaining search domains and queries the name itself
 		if found.addresses == nil {
 			err = errNoReply
 		}
@@ -129,7 +129,7 @@ func Resolve(c *call, name string) (string, error) {
 	return found.addresses[0], nil
 }
 
-// candidates returns the full names that are asked for, in order.
+// candidates returns the fully qualified names to query for name, in order.
 func (r *resolver) candidates(name string) (list []string) {
 	if absolute, ok := strings.CutSuffix(name, "."); ok {
 		return []string{absolute}
@@ -143,15 +143,16 @@ func (r *resolver) candidates(name string) (list []string) {
 	return append(list, name)
 }
 
-// record is the answer for a full name; without addresses and alias, the name does not exist.
+// dnsAnswer is the result of a query for a fully qualified name. If it has neither addresses nor an alias, the name
+// does not exist.
 type record struct {
 	name      string
-	alias     string // CNAME or PTR
+	alias     string // the target of a CNAME or PTR record
 	addresses []string
-	ttl       time.Duration // 0: that of the cluster's DNS
+	ttl       time.Duration // 0 means the cluster DNS default, recordTTL
 }
 
-// find asks for the candidates of a name until one exists. Errors: those of ask.
+// find queries the candidates for name until one exists. It returns the same errors as query.
 func (r *resolver) find(name string) (record, error) {
 	for _, full := range r.candidates(name) {
 		server, err := r.ask()
@@ -165,8 +166,8 @@ func (r *resolver) find(name string) (record, error) {
 	return record{}, nil
 }
 
-// ask sends one question, and returns the server that has answered it. Errors: hardware.ErrRefused,
-// hardware.ErrDialTimeout, hardware.ErrUnreachable.
+// query sends one DNS query, with retries, and returns the server that responded. It fails with hardware.ErrRefused,
+// hardware.ErrDialTimeout or hardware.ErrUnreachable.
 func (r *resolver) ask() (server string, err error) {
 	r.External("resolver", func(p *hardware.Process, proc *sim.Proc) int {
 		sockets := make([]hardware.Datagrams, len(r.servers))
@@ -183,11 +184,11 @@ func (r *resolver) ask() (server string, err error) {
 	return server, err
 }
 
-// send is one attempt.
+// send makes a single query attempt.
 func (r *resolver) send(proc *sim.Proc, socket *hardware.Datagrams, server string) error {
 	p := socket.Process
 	switch {
-	case !r.simulated(server): // only a NetworkPolicy keeps the question from being answered
+	case !r.simulated(server): // such a server always responds, unless a NetworkPolicy blocks the query
 		if !r.tcp {
 			p.Protocol = "UDP"
 		}
@@ -208,7 +209,7 @@ func (r *resolver) send(proc *sim.Proc, socket *hardware.Datagrams, server strin
 	return err
 }
 
-// simulated reports whether questions to a server go through the simulated network.
+// isSimulated reports whether queries to server go through the simulated network.
 func (r *resolver) simulated(server string) bool {
 	if server != usualDNS {
 		return inCluster(server)
@@ -221,7 +222,8 @@ func (r *resolver) simulated(server string) bool {
 		})
 }
 
-// lookUp returns what a server knows of a full name. Only servers in the cluster know the cluster's domain.
+// lookUp returns a server's answer for a fully qualified name. Only the cluster's DNS servers resolve the cluster
+// domain.
 func (r *resolver) lookUp(server, full string) record {
 	found, cluster := record{name: full}, admin.Of(r.Env)
 	if m := cluster.Machine(full); m != nil && m.Name == full {
@@ -254,7 +256,7 @@ func (r *resolver) lookUp(server, full string) record {
 		case s.Spec.Type == corev1.ServiceTypeExternalName:
 			found.alias = strings.TrimSuffix(s.Spec.ExternalName, ".")
 			r.aliases++
-			if r.aliases < 8 { // names may lead to each other
+			if r.aliases < 8 { // limit the depth, because CNAMEs may form a loop
 				found.addresses = r.lookUp(server, found.alias).addresses
 			}
 		case s.Spec.ClusterIP == corev1.ClusterIPNone:
@@ -266,14 +268,14 @@ func (r *resolver) lookUp(server, full string) record {
 	return found
 }
 
-// reverse is the name under which an address is looked up.
+// reverseName returns the in-addr.arpa name for a reverse lookup of ip.
 func reverse(ip string) string {
 	parts := strings.Split(ip, ".")
 	slices.Reverse(parts)
 	return strings.Join(parts, ".") + ".in-addr.arpa"
 }
 
-// endpoints returns the ready addresses of a Service: all, or those of one host.
+// endpoints returns the ready addresses of a Service. If host is not empty, only that host's addresses are returned.
 func (r *resolver) endpoints(s *corev1.Service, host string) (addresses []string) {
 	for _, object := range admin.Of(r.Env).World().Objects(api.EndpointSlices) {
 		slice, ok := object.(*discoveryv1.EndpointSlice)

@@ -1,8 +1,9 @@
-// Package fetch is how files of the outside world come to a machine: curl, wget and tar.
+// Package fetch provides the network clients curl, wget, dig, nslookup and nsupdate, and the tools tar and sha256sum
+// for handling downloads.
 //
-// It models a network where only the places answer that releases of Kubernetes and etcd are published at. What always
-// holds: what is saved is the file that the address has, be it a program, an archive or the page that says that there
-// is none; it may not be executed until somebody lets it.
+// It models HTTP and DNS inside the cluster, and an internet that contains only the sites where Kubernetes and etcd
+// releases and a few manifests are published. A download saves whatever the URL serves, whether a binary, an archive or
+// an error page, and the file is not executable until its mode is changed.
 //
-// Start reading at published.
+// Start reading at Programs, then fetchPublished.
 package fetch

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models curl (8) and wget (1.21) as they fetch what was published, tar and sha256sum as far as such files want them.
-// Leaves out: the rest of the internet.
+// Models curl (8) and wget (1.21) downloading published releases, and tar and sha256sum as far as those files need
+// them. Leaves out: the rest of the internet.
 
 type call = program.Call
 
@@ -37,10 +37,11 @@ func Programs() []*program.Program {
 	}
 }
 
-// perSecond is what a machine's line to the outside carries, in bytes. chosen: some 300 Mbit/s.
+// downloadBandwidth is a machine's internet bandwidth in bytes per second. An estimate of about 300 Mbit/s; not
+// measured.
 const perSecond = 40_000_000
 
-// parseURL reads an address; without a scheme both programs take it for http.
+// parseURL parses a URL. Like curl and wget, it assumes http if there is no scheme.
 func parseURL(address string) (*url.URL, error) {
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
@@ -48,7 +49,8 @@ func parseURL(address string) (*url.URL, error) {
 	return url.Parse(address)
 }
 
-// get follows a URL, with redirections if wanted, and lets the time of the transfer pass. Errors: nobody is there.
+// download fetches a URL from the simulated internet, following redirects if follow is true, and sleeps for the
+// transfer time. It returns an error if the host is unknown.
 func get(c *call, address string, follow bool) (a answer, took time.Duration, err error) {
 	for range 10 {
 		parsed, err := parseURL(address)
@@ -65,7 +67,7 @@ func get(c *call, address string, follow bool) (a answer, took time.Duration, er
 		}
 		address = a.to
 	}
-	took = 200*time.Millisecond + time.Duration(a.content.Size())*time.Second/perSecond // and a few round trips
+	took = 200*time.Millisecond + time.Duration(a.content.Size())*time.Second/perSecond // the 200ms accounts for a few round trips
 	c.Proc.Sleep(took)
 	return a, took, nil
 }
@@ -83,7 +85,7 @@ func sha256sum(c *call) int {
 			return ""
 		}
 		if _, made := content.(*hardware.Rendered); made {
-			text, _ := c.Env.Machine.Disk().ReadFile(c.Env.Path(name)) // it is there
+			text, _ := c.Env.Machine.Disk().ReadFile(c.Env.Path(name)) // cannot fail: the file was just read
 			content = hardware.Bytes(text)
 		}
 		return digest(content)

@@ -23,45 +23,45 @@ import (
 	"ksim/sim/shell/kubectl"
 )
 
-// Models HTTP/1.1 with what runs inside the cluster, as curl 8.5 and wget 1.21 speak it: pods, Services, API servers,
-// etcd's and the kubelet's health. Names are those of machines: a machine does not ask the cluster's DNS. Leaves out:
-// methods other than GET and HEAD, and what a certificate says beside who signed it.
+// Models HTTP/1.1 requests by curl 8.5 and wget 1.21 to servers in the cluster: pods, Services, API servers, and the
+// health endpoints of etcd and the kubelet. Outside containers only machine names resolve, because a machine does not
+// use the cluster DNS. Leaves out: methods other than GET and HEAD, and certificate contents other than the signer.
 
-// synTime is how long Linux tries to connect before it gives up (tcp_syn_retries 6, and tcp_syn_linear_timeouts 4 since
-// 6.5).
+// synTimeout is how long Linux tries to connect before it gives up (tcp_syn_retries 6, and tcp_syn_linear_timeouts 4
+// since 6.5).
 const synTime = 131 * time.Second
 
-// asking is one request to a server inside.
+// httpRequest is a request to a server in the simulated cluster.
 type asking struct {
 	*call
 	url      *url.URL
-	address  string        // of its host
-	connect  time.Duration // to be connected; 0: synTime
-	within   time.Duration // for all of it; 0: no limit
-	insecure bool          // the server's certificate is not checked
-	trusted  bool          // a file says who signs it
-	cert     string        // a file; "": the client shows none
-	token    string        // of a header Authorization: Bearer
-	agent    string        // curl/8.5.0
+	address  string        // the resolved address of the URL's host
+	connect  time.Duration // timeout for connecting; 0 means synTimeout
+	within   time.Duration // timeout for the whole request; 0 means none
+	insecure bool          // skip verification of the server's certificate
+	trusted  bool          // a CA file was provided to verify the server
+	cert     string        // path of the client certificate, or "" for none
+	token    string        // the bearer token from the Authorization header
+	agent    string        // the User-Agent, such as curl/8.5.0
 }
 
-// reply is what a server inside has answered.
+// httpResponse is a response from a server in the simulated cluster.
 type reply struct {
 	status  int
 	body    string
-	kind    string // Content-Type
+	kind    string // the Content-Type header
 	server  string
-	unknown string // the image of which ksim does not know what it answers
+	unknown string // set to the container image if ksim has no model of its responses
 }
 
-// errVerify is met by who does not know the authority that has signed a server's certificate.
+// errUnknownCA is returned when the client does not trust the CA that signed the server's certificate.
 var errVerify = errors.New("unable to get local issuer certificate")
 
-// errVersion is met by who speaks TLS with a server that does not.
+// errNotTLS is returned when the client uses TLS but the server does not.
 var errVersion = errors.New("wrong version number")
 
-// isInside reports whether a URL leads to the cluster: to an address, to a machine by its name or, from a container, to
-// what the cluster's DNS knows. It returns the address to connect to.
+// resolveInternal returns the address to connect to if a URL refers to the simulated cluster: by IP address, by machine
+// name or, from a container, by a cluster DNS name.
 func isInside(c *call, u *url.URL) (address string, inside bool) {
 	c.Env.Budget.Ask(c.Proc)
 	name := u.Hostname()
@@ -74,7 +74,7 @@ func isInside(c *call, u *url.URL) (address string, inside bool) {
 	return name, err == nil || hasRecord || name == "localhost" || admin.Of(c.Env).Machine(name) != nil
 }
 
-// shown is the URL as both programs write it.
+// displayURL returns the URL as curl and wget print it.
 func (a *asking) shown() string {
 	u := *a.url
 	u.Path = "/" + strings.TrimPrefix(u.Path, "/")
@@ -88,14 +88,14 @@ func (a *asking) port() int {
 	return map[string]int{"https": 443}[a.url.Scheme] + map[string]int{"http": 80}[a.url.Scheme]
 }
 
-// speaksTLS reports whether servers at a port of the cluster want TLS: the control plane's, and those whose port says
-// so.
+// isTLSPort reports whether servers on the port expect TLS. This holds for the control plane's ports and the
+// conventional HTTPS ports.
 func speaksTLS(port int) bool {
 	return slices.Contains([]int{443, 2379, 2380, 6443, 8443, 10250, 10257, 10259}, port)
 }
 
-// ask sends the request as a process of the machine and waits for the answer. Errors: hardware's, sim.ErrTimeout,
-// errVerify, errVersion, and a file that is not there.
+// do sends the request from a process on the machine and waits for the response. It fails with a network error from
+// package hardware, sim.ErrTimeout, errUnknownCA, errNotTLS, or an error for a missing certificate file.
 func (a *asking) ask() (r reply, err error) {
 	request, write, err := a.request()
 	if err != nil {
@@ -127,7 +127,7 @@ func (a *asking) ask() (r reply, err error) {
 	case refused != nil:
 		status := refused.Status()
 		status.Kind, status.APIVersion = "Status", "v1"
-		text, _ := json.MarshalIndent(status, "", "  ") // cannot fail: a struct of texts
+		text, _ := json.MarshalIndent(status, "", "  ") // cannot fail: a Status is always serializable
 		r.status, r.body, r.kind = int(status.Code), string(text), "application/json"
 		return r, nil
 	}
@@ -150,8 +150,8 @@ func (a *asking) ask() (r reply, err error) {
 	return r, nil
 }
 
-// request is a GET of the URL's path as the API knows it, which other servers understand as well, and what writes the
-// answer to it.
+// apiRequest converts the URL to an API GET request, which other simulated servers also accept. It also returns a
+// function that renders the response body.
 func (a *asking) request() (*api.Request, func(*api.Response) string, error) {
 	path := a.url.EscapedPath()
 	if path == "" {
@@ -173,22 +173,24 @@ func (a *asking) request() (*api.Request, func(*api.Response) string, error) {
 			return nil, nil, fmt.Errorf("could not load PEM client certificate from %s, OpenSSL error error:80000002:"+
 				"system library::No such file or directory, (no key found, wrong pass phrase, or wrong file format?)", a.cert)
 		}
-		shown, _ := hardware.ParseCertificate(file) // one that is none shows nobody
+		shown, _ := hardware.ParseCertificate(file) // an invalid certificate yields an empty subject
 		if r.User, r.As = shown.Subject, nil; shown.Subject == kubeletClient {
 			r.User = "kubernetes-admin"
 		}
 	case a.token != "":
-		if r.As = accountOf(a.token); r.As == nil { // the server may know it from --token-auth-file
+		if r.As = accountOf(a.token); r.As == nil { // the server may know the token from --token-auth-file
 			r.Token = a.token
 		}
 	}
 	return r, write, nil
 }
 
-// kubeletClient is the API server's certificate for kubelets; it is one of an administrator (kubeadm's certlist.go).
+// kubeletClientSubject is the subject of the API server's client certificate for kubelets, which has administrator
+// rights (kubeadm's certlist.go).
 const kubeletClient = "kube-apiserver-kubelet-client"
 
-// accountOf is the ServiceAccount that a token was made for; nil: it is another kind of token.
+// serviceAccountOf returns the identity of the ServiceAccount that a token was issued for, or nil for any other kind of
+// token.
 func accountOf(token string) *api.Impersonation {
 	var claims struct {
 		Subject string `json:"sub"`
@@ -202,7 +204,7 @@ func accountOf(token string) *api.Impersonation {
 	return nil
 }
 
-// header is the head of an answer, as curl -i shows it.
+// header returns the status line and headers of the response, as curl -i prints them.
 func (r *reply) header(now time.Time) string {
 	lines := []string{fmt.Sprintf("HTTP/1.1 %d %s", r.status, reason(r.status))}
 	if r.server != "" {
@@ -222,7 +224,8 @@ func reason(status int) string {
 		503: "Service Unavailable", 504: "Gateway Timeout"}[status]
 }
 
-// explainSilence says why a Service is silent for a machine that is no node.
+// explainTimeout prints a note if the request timed out because it targeted a cluster IP from a machine that is not a
+// Node.
 func (a *asking) explainSilence(err error) {
 	silent := errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, sim.ErrTimeout)
 	if !silent || admin.Of(a.Env).Containerd(a.Env.Machine.Name) != nil {
@@ -237,7 +240,7 @@ func (a *asking) explainSilence(err error) {
 	}
 }
 
-// note says what a reader may wonder about and the real program could not know.
+// warnUnknownImage prints a one-time note if the response is a placeholder for an image that ksim does not model.
 func (r *reply) note(c *call) {
 	if r.unknown != "" && admin.Of(c.Env).Registry().FirstWarning(r.unknown) {
 		c.Failf(0, "(ksim does not know what %s answers: it is an empty page here, with status 200)", r.unknown)

@@ -12,10 +12,10 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models nsupdate (BIND 9.18) for the A records that the site's DNS has beside the names of machines: update add,
-// update delete and send. Leaves out: keys, prerequisites, other types of records, new names.
+// Models nsupdate (BIND 9.18) for the site DNS's A records other than machine names: update add, update delete and
+// send. Leaves out: keys, prerequisites, other record types, and creating new names.
 
-// updating is the changes that have not been sent yet.
+// pendingUpdate holds the DNS changes that nsupdate has not sent yet.
 type updating struct {
 	*call
 	name   string
@@ -43,11 +43,11 @@ func nsupdate(c *call) int {
 			}
 		}
 	}
-	u.send() // the end of the input counts as an empty line
+	u.send() // EOF sends pending changes, like an empty line
 	return 0
 }
 
-// update reads "add NAME TTL [IN] A ADDRESS" or "delete NAME [TTL] [IN] [A [ADDRESS]]".
+// update parses and stages "add NAME TTL [IN] A ADDRESS" or "delete NAME [TTL] [IN] [A [ADDRESS]]".
 func (u *updating) update(words []string) error {
 	usage := fmt.Errorf("ksim knows only: update add NAME TTL A ADDRESS, update delete NAME [A [ADDRESS]], send")
 	adds := words[0] == "add"
@@ -77,13 +77,13 @@ func (u *updating) update(words []string) error {
 		return fmt.Errorf("invalid rdata format: bad dotted quad")
 	}
 	u.record.Addresses = slices.DeleteFunc(slices.Clone(u.record.Addresses), func(a string) bool { return a == rest[1] })
-	if adds { // all records of a name have one TTL, that of the latest
+	if adds { // all records of a name share the TTL of the most recently added one
 		u.record = hardware.Record{Addresses: append(u.record.Addresses, rest[1]), TTL: time.Duration(ttl) * time.Second}
 	}
 	return nil
 }
 
-// send makes the changes.
+// send applies the pending changes to the site DNS.
 func (u *updating) send() {
 	if u.name == "" {
 		return

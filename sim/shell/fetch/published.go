@@ -15,15 +15,15 @@ import (
 	"ksim/sim/shell/internet"
 )
 
-// Models where releases are published: dl.k8s.io and storage.googleapis.com/kubernetes-release (kubernetes.io/releases/
-// download), etcd's release page and its mirror (etcd v3.6 scripts/install). Leaves out: other architectures, images,
-// signatures.
+// Models the download sites for releases: dl.k8s.io and storage.googleapis.com/kubernetes-release
+// (kubernetes.io/releases/download), and etcd's release page and its mirror (etcd v3.6 scripts/install). Leaves out:
+// other architectures, images, signatures.
 
-// answer is what a server says to GET.
+// siteResponse is an internet server's response to a GET.
 type answer struct {
-	status  int // 200, 302, 404
+	status  int // the HTTP status, such as 200, 302 or 404
 	content hardware.Content
-	to      string // where the file is in truth
+	to      string // the redirect target, if any
 }
 
 const (
@@ -38,7 +38,8 @@ const (
 const noSuchKey = "<?xml version='1.0' encoding='UTF-8'?><Error><Code>NoSuchKey</Code><Message>The specified key " +
 	"does not exist.</Message></Error>"
 
-// published asks the server that a URL names. It is false for one that nobody can find here.
+// fetchPublished returns the response of the internet server for a URL. It returns false if the host does not exist in
+// the simulation.
 func published(address *url.URL) (answer, bool) {
 	if manifest, known := internet.Manifest(address.String()); known {
 		return answer{200, hardware.Bytes(manifest), ""}, true
@@ -87,7 +88,7 @@ func published(address *url.URL) (answer, bool) {
 	return answer{200, found, ""}, true
 }
 
-// kubernetes returns a file of the releases of Kubernetes, nil if there is none.
+// kubernetesFile returns the Kubernetes release file at a URL path, or nil if there is none.
 func kubernetes(path string) hardware.Content {
 	if match := regexp.MustCompile(stablePath).FindStringSubmatch(path); match != nil {
 		release, err := api.ParseRelease(fmt.Sprintf("v1.%d", api.NewestMinor))
@@ -128,7 +129,7 @@ func kubernetes(path string) hardware.Content {
 	return binary
 }
 
-// etcd returns an archive of etcd, nil if there is none.
+// etcdArchive returns the etcd release archive at a URL path, or nil if there is none.
 func etcd(path string) hardware.Content {
 	match := regexp.MustCompile(etcdPath).FindStringSubmatch(path)
 	if match == nil || match[1] != match[2] || strings.Count(match[1], ".") != 2 ||
@@ -137,7 +138,7 @@ func etcd(path string) hardware.Content {
 	}
 	a, dir := &archive{}, "etcd-v"+match[1]+"-linux-amd64/"
 	names := []string{"etcd", "etcdctl"}
-	if match[1] >= "3.5" { // all are 3.N with one digit
+	if match[1] >= "3.5" { // string comparison works because all minor versions have one digit
 		names = append(names, "etcdutl")
 	}
 	for _, name := range names {
@@ -147,7 +148,8 @@ func etcd(path string) hardware.Content {
 	return a
 }
 
-// digest is the SHA-256 sum of a file. A program has no bytes here: its sum is that of what it says of itself.
+// digest returns the SHA-256 sum of a file. A simulated binary has no bytes, so its name and version are hashed
+// instead.
 func digest(content hardware.Content) string {
 	var text []byte
 	switch file := content.(type) {

@@ -38,7 +38,7 @@ func wget(c *call) int {
 	}
 	for _, address := range f.Args() {
 		if *https && strings.HasPrefix(address, "http:") {
-			continue // it follows no such link
+			continue // --https-only skips plain HTTP URLs
 		}
 		now := c.Env.Machine.Clock().Now().UTC().Format("2006-01-02 15:04:05")
 		u, err := parseURL(address)
@@ -86,16 +86,16 @@ func wget(c *call) int {
 	return status
 }
 
-// wgetting is a wget that asks a server inside.
+// wgetRequest is a wget request to a server in the simulated cluster.
 type wgetting struct {
 	asking
 	tell        func(format string, args ...any)
 	output, dir string
-	tries       int // 0: for ever
+	tries       int // the maximum number of attempts; 0 means unlimited
 	spider      bool
 }
 
-// run asks until there is an answer, and returns the exit status.
+// run sends the request, retrying as wget does, and returns the exit status.
 func (w *wgetting) run() int {
 	where := fmt.Sprintf("%s:%d", w.url.Hostname(), w.port())
 	for n := 1; ; n++ {

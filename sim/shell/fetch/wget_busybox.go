@@ -13,7 +13,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// busyboxWget is wget as BusyBox has it (1.36, networking/wget.c): it asks once, and all its troubles have status 1.
+// busyboxWget implements BusyBox's wget (1.36, networking/wget.c), which makes one attempt and exits with status 1 on
+// any error.
 func busyboxWget(c *call) int {
 	f := pflag.NewFlagSet("wget", pflag.ContinueOnError)
 	quiet, spider := f.BoolP("quiet", "q", false, ""), f.Bool("spider", false, "")
@@ -35,7 +36,7 @@ func busyboxWget(c *call) int {
 		if _, _, err := get(c, f.Arg(0), true); err != nil {
 			return c.Failf(1, "wget: bad address '%s'", u.Host)
 		}
-		return wget(c) // a file that was published
+		return wget(c) // downloads from the internet reuse the GNU implementation
 	}
 	a := asking{call: c, url: u, address: at, within: time.Duration(*limit) * time.Second, insecure: true, agent: "Wget"}
 	tell := func(format string, args ...any) {
@@ -74,7 +75,7 @@ func busyboxWget(c *call) int {
 	return busyboxSave(c, r.body, *output, path.Join(*dir, path.Base("/"+u.Path)), tell)
 }
 
-// busyboxSave writes a page to a file that is named, "-" being standard output, or else to a new one.
+// busyboxSave writes a response body to the file named with -O ("-" is standard output), or else to the new file to.
 func busyboxSave(c *call, text, named, to string, tell func(string, ...any)) int {
 	if path.Base(to) == "/" || path.Base(to) == "." {
 		to = path.Join(path.Dir(to), "index.html")

@@ -18,10 +18,10 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// Models crictl (cri-tools v1.36, cmd/crictl) on the runtime of its machine. Leaves out: attach, port-forward, stats,
-// create, run, all output but tables, IDs and JSON of inspect.
+// Models crictl (cri-tools v1.36, cmd/crictl) against the container runtime of its machine. Leaves out: attach,
+// port-forward, stats, create, run, and output formats other than tables, IDs and the JSON of inspect.
 
-// cri is a call of crictl.
+// crictlRun is the state of one crictl invocation.
 type cri struct {
 	*call
 	runtime *containerd.Runtime
@@ -73,7 +73,7 @@ func crictl(c *call) int {
 	k.flags.Int("tail", -1, "")
 	k.flags.Int64P("timeout", "t", 0, "")
 	k.flags.StringP("output", "o", "", "")
-	k.flags.SetInterspersed(verb != "exec") // what follows the container is its command
+	k.flags.SetInterspersed(verb != "exec") // arguments after the container ID belong to the executed command
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if verb == "exec" && (arg == "-it" || arg == "-ti" || arg == "-t") {
@@ -87,25 +87,25 @@ func crictl(c *call) int {
 }
 
 func (k *cri) is(name string) bool {
-	value, _ := k.flags.GetBool(name) // the flag exists
+	value, _ := k.flags.GetBool(name) // cannot fail: the flag is always defined
 	return value
 }
 
 func (k *cri) text(name string) string {
-	value, _ := k.flags.GetString(name) // the flag exists
+	value, _ := k.flags.GetString(name) // cannot fail: the flag is always defined
 	return value
 }
 
 func short(id string) string { return id[:min(13, len(id))] }
 
-// matches reports whether a value matches the regular expression in a flag; an invalid one matches nothing (cri-tools
-// cmd/crictl/util.go matchesRegex).
+// matches reports whether value matches the regular expression in the given flag. An invalid expression matches nothing
+// (matchesRegex in cri-tools cmd/crictl/util.go).
 func (k *cri) matches(flag, value string) bool {
 	found, err := regexp.MatchString(k.text(flag), value)
 	return err == nil && found
 }
 
-// imageID is the ID of an image. What is in it decides that; here its name does.
+// imageID returns the ID of an image. Real IDs are content hashes; ksim hashes the name instead.
 func imageID(name string) string {
 	sum := sha256.Sum256([]byte(name))
 	return hex.EncodeToString(sum[:])
@@ -113,13 +113,13 @@ func imageID(name string) string {
 
 var stateNames = [...]string{containerd.Created: "Created", containerd.Running: "Running", containerd.Exited: "Exited"}
 
-// rows writes a table as crictl does (cmd/crictl/display.go).
+// printTable prints a table as crictl does (cmd/crictl/display.go).
 func (k *cri) rows(rows [][]string) int {
 	w := tabwriter.NewWriter(k.Stdout, 20, 1, 3, ' ', 0)
 	for _, row := range rows {
 		fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
-	_ = w.Flush() // the shell's streams take everything
+	_ = w.Flush() // write errors on the shell's streams can be ignored
 	return 0
 }
 
@@ -194,7 +194,8 @@ func (k *cri) images() int {
 	return k.rows(rows)
 }
 
-// each does something with every container that is named, by the beginning of its ID.
+// forEachContainer calls do for each container named by an ID prefix in the arguments. what names the action in error
+// messages.
 func (k *cri) each(what string, do func(c *containerd.Container) error) int {
 	if k.flags.NArg() == 0 {
 		return k.Failf(1, "FATA[0000] ID cannot be empty")
@@ -214,7 +215,7 @@ func (k *cri) each(what string, do func(c *containerd.Container) error) int {
 }
 
 func (k *cri) stop() int {
-	seconds, _ := k.flags.GetInt64("timeout") // the flag exists
+	seconds, _ := k.flags.GetInt64("timeout") // cannot fail: the flag is always defined
 	return k.each("stopping", func(c *containerd.Container) error {
 		err := k.runtime.StopContainer(k.Proc, c, time.Duration(seconds)*time.Second)
 		if err == nil {
@@ -243,7 +244,7 @@ func (k *cri) remove() int {
 }
 
 func (k *cri) logs() int {
-	tail, _ := k.flags.GetInt("tail") // the flag exists
+	tail, _ := k.flags.GetInt("tail") // cannot fail: the flag is always defined
 	return k.each("getting logs of", func(c *containerd.Container) error {
 		print := func(after time.Time, tail int) {
 			lines := slices.Clone(c.Logged())
@@ -266,7 +267,7 @@ func (k *cri) logs() int {
 	})
 }
 
-// exec runs a command in a container, which works without an API server.
+// exec runs a command in a container. Unlike kubectl exec, it needs no API server.
 func (k *cri) exec() int {
 	args := k.flags.Args()
 	if len(args) < 2 {
@@ -314,7 +315,7 @@ func (k *cri) info() int {
 	return 0
 }
 
-// removePod stops all containers of a pod; with rmp they are removed, too. Its kubelet makes them anew.
+// removePod implements stopp and rmp by stopping all containers of a pod. The kubelet then recreates them.
 func (k *cri) removePod() int {
 	status := 0
 	for _, id := range k.flags.Args() {
@@ -325,7 +326,7 @@ func (k *cri) removePod() int {
 			}
 			found = true
 			if c.State == containerd.Running {
-				_ = k.runtime.StopContainer(k.Proc, c, 0) // a container that has just ended is no error here
+				_ = k.runtime.StopContainer(k.Proc, c, 0) // ignore the error for a container that has just exited
 			}
 		}
 		if !found {
@@ -366,7 +367,7 @@ func (k *cri) inspect() int {
 	})
 }
 
-// since says how long ago something was, as crictl does (docker/go-units HumanDuration).
+// formatAge formats the time elapsed since at, as crictl does (HumanDuration in docker/go-units).
 func (k *cri) since(at time.Time) string {
 	d := k.Env.Machine.Clock().Now().Sub(at)
 	seconds := int(d / time.Second)

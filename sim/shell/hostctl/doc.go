@@ -1,8 +1,8 @@
-// Package hostctl has the programs that speak to what runs on a machine: systemctl, service and journalctl to systemd,
-// crictl to the container runtime.
+// Package hostctl provides the commands that inspect and control a machine: systemctl, service and journalctl for
+// systemd, crictl for the container runtime, and diagnostic tools such as ps, ping and openssl.
 //
-// They are for the machine where they are typed. What always holds: what they change, they change through the daemon,
-// as the real ones do, and a daemon that is down refuses them.
+// Each command acts on the machine where it runs. Like the real programs, they make changes through the responsible
+// daemon and fail if it is down.
 //
 // Start reading at Programs.
 package hostctl

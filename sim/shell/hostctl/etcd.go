@@ -9,11 +9,11 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// etcd runs a member by hand, until it is ended. What it logs goes to standard error.
+// etcd runs an etcd member in the foreground until it is terminated, logging to standard error.
 func etcd(c *call) int {
 	release, err := api.ParseRelease(admin.Of(c.Env).Spec().Kubernetes)
 	if err != nil {
-		return c.Failf(1, "etcd: %v", err) // cannot happen: the cluster was made with it
+		return c.Failf(1, "etcd: %v", err) // unreachable: the cluster was created with this release
 	}
 	if len(c.Args) == 2 && c.Args[1] == "--version" {
 		c.Printf("etcd Version: %s\n", release.EtcdVersion())
@@ -22,7 +22,7 @@ func etcd(c *call) int {
 	return c.External("etcd", func(p *hardware.Process, proc *sim.Proc) int {
 		raft.MainLogging(p, append([]string{"--ksim-version=" + release.EtcdVersion()}, c.Args[1:]...),
 			func(line *logline.Line) { c.Failf(0, "%s", line) })
-		code, _ := sim.NewFuture[int]().Await(proc, sim.Forever) // the process ends by itself, or is ended
+		code, _ := sim.NewFuture[int]().Await(proc, sim.Forever) // block until the process exits or is killed
 		return code
 	})
 }

@@ -13,8 +13,9 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models uptime and ps (procps 4), ss and ip address (iproute2 6): information about a machine. Leaves out: load, what
-// processes use, who started them, connections, the interfaces of pods and containers that are no programs here.
+// Models uptime and ps (procps 4), ss and ip address (iproute2 6): information about a machine. Leaves out: load,
+// resource usage and owners of processes, established connections, pod interfaces, and containers that have no
+// simulated process.
 
 func hostPrograms() []*program.Program {
 	return []*program.Program{
@@ -67,7 +68,7 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-// argvOf is what a process was started with, by its service or its container, and when.
+// argvOf returns the command line and start time of a process, taken from its systemd unit or container.
 func argvOf(c *call, p *hardware.Process) (argv []string, since time.Time) {
 	if init := admin.Of(c.Env).Systemd(c.Env.Machine.Name); init != nil {
 		for _, unit := range init.Services() {
@@ -122,7 +123,7 @@ func ss(c *call) int {
 	return 0
 }
 
-// deleteAddress removes a shared address that a killed keepalived or kube-vip has left behind.
+// deleteAddress removes a virtual IP address that a killed keepalived or kube-vip has left behind.
 func deleteAddress(c *call, prefix, device string) int {
 	m := c.Env.Machine
 	_, shared := m.Addresses()

@@ -9,7 +9,7 @@ import (
 
 func TestTimesOfTheJournalAreReadAsSystemdReadsThem(t *testing.T) {
 	now := time.Date(2026, 1, 1, 3, 30, 0, 0, time.UTC)
-	for text, want := range map[string]string{ // any order: independent
+	for text, want := range map[string]string{ // any order: the test cases are independent
 		"":                    "0001-01-01 00:00:00",
 		"5 min ago":           "2026-01-01 03:25:00",
 		"-1h":                 "2026-01-01 02:30:00",

@@ -19,11 +19,11 @@ import (
 )
 
 // Models df, nproc, free, swapoff, dmesg, hostnamectl, crontab -l and iptables-save (Ubuntu 24.04). A machine has the
-// size that its Node reports. Leaves out: the page cache, swap, cron, the kernel's messages other than its first and
-// those about memory limits, and that a disk is full after 128 MiB of files that commands write: df shows that only
-// once it has happened.
+// capacity that its Node reports. Leaves out: the page cache, swap, cron, and kernel messages other than the boot
+// banner and OOM kills. A disk is full once commands have written 128 MiB of files, but df shows this only after it has
+// happened.
 
-// Information returns the commands that tell about a machine, in the order in which help lists them.
+// InfoPrograms returns the commands that report information about a machine, in the order in which help lists them.
 func Information() []*program.Program {
 	return []*program.Program{
 		{Name: "ping", Usage: "ping [-c N] [-W SECONDS] [-w SECONDS] [-i SECONDS] [-q] HOST",
@@ -41,7 +41,7 @@ func Information() []*program.Program {
 	}
 }
 
-// parsed reads the options of a call, and reports whether all of them are modelled.
+// parseFlags parses the command's flags. On failure it prints an error and returns false.
 func parsed(c *call, f *pflag.FlagSet) bool {
 	err := f.Parse(c.Args[1:])
 	if err != nil {
@@ -50,7 +50,7 @@ func parsed(c *call, f *pflag.FlagSet) bool {
 	return err == nil
 }
 
-// rounded writes a number of KiB as df -h and free -h do: 1.5G, 100G.
+// humanSize formats a size in KiB like df -h and free -h, for example 1.5G or 100G.
 func rounded(kib int64) string {
 	units, tenths := "KMGT", kib*10
 	for len(units) > 1 && tenths >= 10240 {
@@ -76,7 +76,7 @@ func df(c *call) int {
 	disk, capacity := c.Env.Machine.Disk(), admin.Of(c.Env).Capacity(c.Env.Machine.Name)
 	size := max(capacity.StorageEphemeral().Value()>>10, 1)
 	used := min(disk.Used()>>10, size)
-	if disk.Room() < 4096 { // less than a block
+	if disk.Room() < 4096 { // with less than one block free, report the disk as full
 		used = size
 	}
 	layout := "%-14s %10s %9s %9s %4s %s\n"
@@ -174,7 +174,7 @@ func dmesg(c *call) int {
 	}
 	say(m.BootTime(), "Linux version "+hardware.KernelVersion)
 	if runtime := admin.Of(c.Env).Containerd(m.Name); runtime != nil {
-		all := runtime.All() // the messages about containers that were removed are lost with them
+		all := runtime.All() // OOM messages of removed containers are not retained
 		slices.SortStableFunc(all, func(a, b *containerd.Container) int { return cmp.Compare(a.Finished, b.Finished) })
 		for _, killed := range all {
 			if killed.Reason == "OOMKilled" && killed.Finished >= m.BootTime() {
@@ -196,7 +196,7 @@ func hostnamectl(c *call) int {
 	default:
 		return c.Failf(1, "hostnamectl %s is not modelled by ksim: machines keep their names", words)
 	}
-	id, _ := m.Disk().ReadFile("/etc/machine-id") // a missing file leaves its line empty
+	id, _ := m.Disk().ReadFile("/etc/machine-id") // a missing file results in an empty field
 	release, _ := m.Disk().ReadFile("/etc/os-release")
 	_, system, _ := strings.Cut(string(release), "PRETTY_NAME=")
 	system, _, _ = strings.Cut(system, "\n")
@@ -228,7 +228,7 @@ func iptablesSave(c *call) int {
 		return c.Failf(1, "iptables-save: the table %s is not modelled by ksim; there are filter and nat", *only)
 	}
 	rules := admin.Of(c.Env).Rules(c.Env.Machine.Name)
-	if rules == nil { // nothing has ever made a table
+	if rules == nil { // without kube-proxy, no tables exist
 		return 0
 	}
 	now := c.Env.Machine.Clock().Now().UTC().Format(time.ANSIC)

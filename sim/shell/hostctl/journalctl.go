@@ -17,20 +17,21 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// line is a line of the journal.
+// journalEntry is one line of the systemd journal.
 type line struct {
 	at    time.Time
-	order int    // among those of that moment
-	by    string // systemd[1]
+	order int    // sort key among entries with the same timestamp
+	by    string // the logging process, such as systemd[1]
 	text  string
 }
 
-// short is journalctl's default form.
+// formatShort formats the entry in journalctl's default output format.
 func (l *line) short(machine string) string {
 	return l.at.UTC().Format("Jan 02 15:04:05") + " " + machine + " " + l.by + ": " + l.text
 }
 
-// journal returns what systemd and the services themselves have logged, oldest first; no units: all.
+// journal returns the log entries of systemd and of the given units, oldest first. If units is empty, it includes all
+// units.
 func (r *request) journal(units []string) []line {
 	var lines []line
 	notes := r.systemd.Journal()
@@ -41,7 +42,7 @@ func (r *request) journal(units []string) []line {
 			}
 		}
 	}
-	ends := map[int]int{} // by process: which note says that it has ended
+	ends := map[int]int{} // maps a PID to the index of the systemd entry that records its exit
 	for i, n := range notes {
 		if n.Ended {
 			ends[n.PID] = i
@@ -52,7 +53,7 @@ func (r *request) journal(units []string) []line {
 	}
 	for _, unit := range units {
 		ran := slices.ContainsFunc(notes, func(n systemd.Line) bool { return n.Unit == unit && n.PID > 0 })
-		if !ran { // containers log elsewhere, also those that are called like a service
+		if !ran { // skip units that never ran, so a container of the same name is not included
 			continue
 		}
 		for _, l := range logs.Of(r.Env.Machine, unit, 0, r.Proc.Now()) {
@@ -60,7 +61,7 @@ func (r *request) journal(units []string) []line {
 			if l.PID == 0 {
 				l.PID = pidAt(notes, unit, l.At)
 			} else if end, ended := ends[l.PID]; ended {
-				order = end - 1 // what a process says comes before its end
+				order = end - 1 // a process's output precedes the entry for its exit
 			}
 			lines = append(lines, line{l.At, order, unit + "[" + itoa(l.PID) + "]", l.Text})
 		}
@@ -69,7 +70,7 @@ func (r *request) journal(units []string) []line {
 	return lines
 }
 
-// pidAt finds which process of a unit ran at a time.
+// pidAt returns the PID that a unit had at the given time.
 func pidAt(notes []systemd.Line, unit string, at time.Time) int {
 	pid := 0
 	for _, n := range notes {
@@ -88,7 +89,7 @@ func journalctl(c *call) int {
 	follow, reverse := flags.BoolP("follow", "f", false, ""), flags.BoolP("reverse", "r", false, "")
 	output := flags.StringP("output", "o", "short", "")
 	for _, plain := range [][2]string{{"no-pager", ""}, {"pager-end", "e"}, {"catalog", "x"}, {"boot", "b"}} {
-		flags.BoolP(plain[0], plain[1], false, "") // of how a terminal shows it, or what is so anyway
+		flags.BoolP(plain[0], plain[1], false, "") // ignored: these flags affect only the pager or select the default behavior
 	}
 	if err := flags.Parse(c.Args[1:]); err != nil {
 		var unknown *pflag.NotExistError
@@ -148,7 +149,7 @@ func (r *request) write(lines []line, output string) {
 	}
 }
 
-// follow writes what comes, until the command is ended, by Ctrl-C or by timeout, or nobody reads it any more.
+// followJournal prints new entries until the command is terminated or the reader of its output exits.
 func (r *request) follow(units []string, output string, seen time.Time) {
 	for !r.Unread() {
 		r.Proc.Sleep(time.Second)
@@ -158,7 +159,8 @@ func (r *request) follow(units []string, output string, seen time.Time) {
 	}
 }
 
-// moment reads a time as --since takes it (systemd.time(7)): 2026-01-01 00:05:00, 00:05, 5 min ago, -5min, today.
+// parseTimestamp parses a time in the formats of --since (systemd.time(7)), such as "2026-01-01 00:05:00", "00:05", "5
+// min ago", "-5min" or "today".
 func moment(text string, now time.Time) (at time.Time, ok bool) {
 	text = strings.TrimSpace(text)
 	switch text {

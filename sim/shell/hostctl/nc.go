@@ -12,8 +12,8 @@ import (
 	"ksim/sim/shell/fetch"
 )
 
-// nc tries ports, as OpenBSD's netcat (1.226) and that of BusyBox do. Leaves out: to send and to receive anything. Only
-// the command of a container can listen.
+// nc probes ports like OpenBSD's netcat (1.226) and BusyBox's. Sending and receiving data is not modeled, and only a
+// container's main command can listen.
 func nc(c *call) int {
 	f := pflag.NewFlagSet("nc", pflag.ContinueOnError)
 	only, verbose := f.BoolP("zero", "z", false, ""), f.BoolP("verbose", "v", false, "")
@@ -64,7 +64,8 @@ func nc(c *call) int {
 	return status
 }
 
-// knockUDP sends a datagram. Only a refusal is an error: nc cannot tell a silent server from a lost datagram.
+// probeUDP sends a datagram. Only a refusal is an error, because nc cannot distinguish a silent server from a lost
+// datagram.
 func knockUDP(c *call, address string, within time.Duration) (err error) {
 	c.External("nc", func(p *hardware.Process, proc *sim.Proc) int {
 		err = (&hardware.Datagrams{Process: p, Address: address}).Ask(proc, max(within, time.Second))
@@ -76,10 +77,10 @@ func knockUDP(c *call, address string, within time.Duration) (err error) {
 	return nil
 }
 
-// synTime is how long Linux tries to connect (tcp_syn_retries 6, tcp_syn_linear_timeouts 4).
+// synTimeout is how long Linux tries to connect (tcp_syn_retries 6, tcp_syn_linear_timeouts 4).
 const synTime = 131 * time.Second
 
-// knock opens a connection and closes it again. Errors: those of hardware's Dial.
+// probeTCP opens a connection and closes it immediately. It returns the dial error, if any.
 func knock(c *call, address string, within time.Duration) error {
 	if within == 0 {
 		within = synTime

@@ -9,8 +9,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models openssl x509 (OpenSSL 3.0) on the certificates that ksim writes: its owner, its issuer and its dates.
-// Leaves out: other fields of certificates.
+// Models openssl x509 (OpenSSL 3.0) on the certificates that ksim writes: subject, issuer and validity dates. Leaves
+// out: all other certificate fields.
 
 func openssl(c *call) int {
 	command := ""

@@ -10,10 +10,11 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models openssl genrsa, genpkey, req -new and x509 -req (OpenSSL 3.0): how somebody gets a certificate for himself.
-// Leaves out: questions, configuration files, extensions, what is wrong with a key.
+// Models openssl genrsa, genpkey, req -new and x509 -req (OpenSSL 3.0): the steps by which a user obtains a
+// certificate. Leaves out: interactive prompts, configuration files, extensions, and key validation.
 
-// sslOptions are the options of a command that have a value, and those that have none.
+// sslOptions maps each openssl command to two space-separated lists: the options that take a value, and those that do
+// not.
 var sslOptions = map[string][2]string{
 	"genrsa":  {"-out", "-traditional"},
 	"genpkey": {"-out -algorithm -pkeyopt", ""},
@@ -21,7 +22,8 @@ var sslOptions = map[string][2]string{
 	"x509":    {"-in -CA -CAkey -CAserial -out -days -set_serial", "-req -CAcreateserial -sha256"},
 }
 
-// sslArgs reads the options of a command; what is no option is its length in bits. ok is false after a complaint.
+// parseSSLArgs parses the options of an openssl command; genrsa also accepts a key size in bits. On failure it prints
+// an error and returns false.
 func sslArgs(c *call, command string) (given map[string]string, ok bool) {
 	given = map[string]string{}
 	for args := c.Args[2:]; len(args) > 0; args = args[1:] {
@@ -41,7 +43,7 @@ func sslArgs(c *call, command string) (given map[string]string, ok bool) {
 	return given, true
 }
 
-// sslWrite writes what a command has made to -out, or shows it.
+// sslWrite writes a command's result to the -out file, or to standard output if to is empty.
 func sslWrite(c *call, to string, text []byte) int {
 	if to == "" {
 		c.Printf("%s", text)
@@ -53,7 +55,7 @@ func sslWrite(c *call, to string, text []byte) int {
 	return 0
 }
 
-// newKey makes a key, which belongs to nobody yet.
+// newKey returns a random private key that is not yet tied to any subject.
 func newKey(c *call) []byte {
 	random := c.Proc.Kernel().Rand("openssl")
 	return hardware.PrivateKey(strconv.FormatUint(random.Uint64(), 36))
@@ -89,7 +91,7 @@ func sslRequest(c *call) int {
 	return sslWrite(c, given["-out"], hardware.Request(subject))
 }
 
-// subjectOf reads /CN=alice/O=dev.
+// parseSubject parses a subject such as /CN=alice/O=dev. On failure it returns an error message.
 func subjectOf(text string) (subject, wrong string) {
 	if text == "" {
 		return "", "openssl req: ksim asks no questions; name the subject with -subj, as in -subj \"/CN=alice/O=dev\""
@@ -144,7 +146,7 @@ func sslRead(c *call, file, what string) (text []byte, status int) {
 	return text, 0
 }
 
-// signRequest is openssl x509 -req: an authority's own key makes the certificate.
+// signRequest implements openssl x509 -req, which signs a certificate request with a CA.
 func signRequest(c *call) int {
 	given, ok := sslArgs(c, "x509")
 	if !ok {

@@ -12,10 +12,10 @@ import (
 	"ksim/sim/shell/fetch"
 )
 
-// Models ping (iputils 20240117). Leaves out: the summary after Ctrl-C, the deviation of the times, and that answers
-// which take longer than the interval overlap with later requests.
+// Models ping (iputils 20240117). Leaves out: the summary after Ctrl-C, the deviation of round-trip times, and the
+// overlap of requests when a reply takes longer than the interval.
 
-// pinging is a run of ping.
+// pingRun is the state of one ping invocation.
 type pinging struct {
 	*call
 	quiet        bool
@@ -64,13 +64,13 @@ func ping(c *call) int {
 			return c.Failf(2, "ping: %s: Name or service not known", f.Arg(0))
 		}
 	}
-	if limit == 0 && len(p.times)+p.errors == 0 { // it waits for the last answer
+	if limit == 0 && len(p.times)+p.errors == 0 { // with no replies, ping waits out the -W timeout
 		c.Proc.Sleep(seconds[1])
 	}
 	return p.summarize(f.Arg(0), lasted)
 }
 
-// once sends one request and waits for its answer, if one comes. It reports whether the name is known.
+// sendEcho sends one echo request and waits for the reply, if any. It returns false if the host is unknown.
 func (p *pinging) once(host, address string) bool {
 	ip, takes, err := p.Env.Machine.Echo(address)
 	if errors.Is(err, hardware.ErrNoRoute) {

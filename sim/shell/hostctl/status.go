@@ -8,7 +8,7 @@ import (
 	"ksim/sim/node/systemd"
 )
 
-// statusLines is how much of the journal systemctl status shows.
+// statusLines is the number of journal lines that systemctl status shows.
 const statusLines = 10
 
 func (r *request) status() int {
@@ -65,7 +65,7 @@ func (r *request) status() int {
 	return 0
 }
 
-// ago says how long something has lasted, as systemd does: 5min 3s ago.
+// formatAgo formats an elapsed time as systemd does, for example "5min 3s ago".
 func ago(d time.Duration) string {
 	parts := []string{}
 	for _, unit := range []struct {

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models systemctl, service and journalctl (systemd 255). Leaves out: all units but services, dependencies, masks,
-// targets, start-up notification (Type=notify counts as started when its process runs).
+// Models systemctl, service and journalctl (systemd 255). Leaves out: units other than services, dependencies, masks,
+// targets, and start-up notification (a Type=notify service counts as started once its process runs).
 
 type call = program.Call
 
@@ -35,7 +35,7 @@ func Programs() []*program.Program {
 	}...)
 }
 
-// Exit statuses of systemctl (its manual; LSB for status).
+// Exit statuses of systemctl (see its manual; those of status follow the LSB).
 const (
 	exitInactive     = 3
 	exitNoSuchUnit   = 4
@@ -51,13 +51,13 @@ func service(c *call) int {
 	return systemctl(&inner)
 }
 
-// request is a call of systemctl on one service.
+// unitCommand is an invocation of systemctl or journalctl, with the unit that it currently operates on.
 type request struct {
 	*call
 	systemd *systemd.Manager
 	unit    string
-	now     bool // --now
-	failed  bool // --failed
+	now     bool // --now was given
+	failed  bool // --failed was given
 }
 
 func systemctl(c *call) int {
@@ -118,8 +118,8 @@ func systemctl(c *call) int {
 	return status
 }
 
-// advice returns what to type instead if the unit does not exist. Scripts use the verbs is-active, is-enabled,
-// is-failed and show to find that out, so these get no advice.
+// advice returns a suggestion if the unit does not exist. The verbs is-active, is-enabled, is-failed and show get none,
+// because scripts use them to test for a unit.
 func (r *request) advice(verb string) program.Advice {
 	if _, err := r.systemd.Status(r.unit); err == nil || strings.HasPrefix(verb, "is-") || verb == "show" {
 		return program.Advice{}
@@ -130,10 +130,10 @@ func (r *request) advice(verb string) program.Advice {
 	return advice.MissingUnit(admin.Of(r.Env), r.Env.Machine, verb, r.unit)
 }
 
-// reloadTime is how long systemd takes to read its units again. chosen.
+// reloadTime is how long systemctl daemon-reload takes. An estimate; not measured.
 const reloadTime = 200 * time.Millisecond
 
-// wanted says as systemctl that a verb cannot be done, and how it is when it can.
+// reportResult prints systemctl's message for a failed verb and returns the exit status, which is 0 if err is nil.
 func (r *request) wanted(verb string, err error) int {
 	if err == nil {
 		return 0
@@ -145,7 +145,7 @@ func (r *request) wanted(verb string, err error) int {
 		r.unit, err, r.unit)
 }
 
-// warn says that a unit file was changed and not read again.
+// warnIfNeedsReload prints a warning if the unit file has changed since the last daemon-reload.
 func (r *request) warn() {
 	if status, err := r.systemd.Status(r.unit); err == nil && status.NeedsReload {
 		r.Failf(0, "Warning: The unit file, source configuration file or drop-ins of %s.service changed on disk. "+
@@ -279,7 +279,7 @@ func (r *request) cat() int {
 	return 0
 }
 
-// properties are what systemctl show tells of a service.
+// show prints a service's properties, like systemctl show.
 func (r *request) show() int {
 	status, err := r.systemd.Status(r.unit)
 	active, sub := words(status.State)
@@ -304,7 +304,7 @@ func (r *request) show() int {
 	return 0
 }
 
-// words are ActiveState and SubState.
+// stateNamesOf returns systemd's ActiveState and SubState for a state.
 func words(state systemd.State) (active, sub string) {
 	switch state {
 	case systemd.Active:
@@ -347,7 +347,7 @@ func (r *request) files() int {
 	return 0
 }
 
-// table writes columns, each as wide as its widest cell and a blank.
+// printColumns prints rows in columns that are one space wider than their widest cell.
 func table(c *call, rows [][]string) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
@@ -371,7 +371,8 @@ func reboot(c *call) int {
 	return 0
 }
 
-// rebootTime is how long a reboot takes apart from the boot itself, if nothing holds the shutdown up. chosen.
+// rebootTime is how long a reboot takes, excluding the boot itself, if nothing delays the shutdown. An estimate; not
+// measured.
 const rebootTime = 10 * time.Second
 
 func poweroff(c *call) int {

@@ -1,5 +1,5 @@
-// Package internet has the manifests that guides tell people to install from a URL. They are written for ksim: each has
-// the objects, names and resources that the guide relies on, and is no copy of the published file.
+// Package internet provides the manifests that guides tell users to install from a URL. They are written for ksim and
+// are not copies of the published files, but each has the objects, names and resources that its guide relies on.
 package internet
 
 import (
@@ -11,7 +11,7 @@ import (
 //go:embed *.yaml
 var files embed.FS
 
-// places are the URLs of the manifests.
+// manifestURLs maps each embedded manifest to a regular expression for its URLs.
 var places = [...]struct{ file, url string }{
 	{"metrics-server.yaml",
 		`github\.com/kubernetes-sigs/metrics-server/releases/(latest/download|download/v0\.[0-9.]+)/components\.yaml`},
@@ -30,10 +30,11 @@ func Manifest(url string) (text []byte, ok bool) {
 	return nil, false
 }
 
-// metricsServerURL is one of the URLs of the metrics server's manifest.
+// metricsServerURL is the canonical URL of the metrics-server manifest.
 const metricsServerURL = "https://github.com/kubernetes-sigs/metrics-server/releases/latest/download/components.yaml"
 
-// Instead returns advice for a URL that ksim does not have, "" if there is none.
+// SuggestAlternative returns a sentence fragment that suggests a replacement for a URL that ksim does not serve, or ""
+// if there is none.
 func Instead(url string) string {
 	if strings.Contains(url, "metrics-server") {
 		return ", but it has a metrics server at " + metricsServerURL

@@ -15,13 +15,13 @@ import (
 	"ksim/sim/shell/kubeadm/addons"
 )
 
-// Models kubeadm init phase addon, and when an upgrade upgrades the add-ons (cmd/phases/init/addons.go,
-// cmd/phases/upgrade/addons.go, phases/upgrade/postupgrade.go, v1.11 to v1.37; up to v1.12 it is alpha phase addon). A
-// simulated cluster is like one that was initialised with --skip-phases=addon, and has no add-ons until they are
-// installed. Leaves out: that kubeadm up to v1.18, and v1.32, installs them with an upgrade; that the pre-flight checks
-// of later ones want --ignore-preflight-errors where there is no CoreDNS; --print-manifest, patches.
+// Models kubeadm init phase addon, and the point at which an upgrade updates the add-ons (cmd/phases/init/addons.go,
+// cmd/phases/upgrade/addons.go, phases/upgrade/postupgrade.go, v1.11 to v1.37; up to v1.12 the command is alpha phase
+// addon). A simulated cluster resembles one initialized with --skip-phases=addon: it has no add-ons until they are
+// installed. Leaves out: the installation of missing add-ons during an upgrade (kubeadm up to v1.18, and v1.32), the
+// need for --ignore-preflight-errors in later releases if CoreDNS is missing, --print-manifest, and patches.
 
-// addonFlags declares the flags of init phase addon that say what kubeadm's configuration would.
+// addonFlags defines the flags of init phase addon that stand in for fields of kubeadm's configuration.
 func addonFlags(f *pflag.FlagSet) {
 	f.String("image-repository", "", "")
 	f.String("control-plane-endpoint", "", "")
@@ -32,7 +32,7 @@ func addonFlags(f *pflag.FlagSet) {
 	f.String("service-dns-domain", "cluster.local", "")
 }
 
-// initPhase is kubeadm init phase: one phase alone.
+// initPhase implements kubeadm init phase, which runs a single phase.
 func (r *run) initPhase() error {
 	if r.version.Minor < worded {
 		return fmt.Errorf("kubeadm %s has no init phases yet: it is  kubeadm alpha phase", r.version.MinorVersion())
@@ -46,7 +46,7 @@ func (r *run) initPhase() error {
 	return r.onePhase(r.words[0], r.words[1:])
 }
 
-// alphaPhase is what v1.12 and older have in place of init phase.
+// alphaPhase implements kubeadm alpha phase, the predecessor of init phase up to v1.12.
 func (r *run) alphaPhase() error {
 	if len(r.words) == 0 || r.words[0] != "addon" || r.version.Minor > 12 {
 		return errors.New("of kubeadm alpha phase, ksim models  addon  up to v1.12; later it is  kubeadm init phase addon")
@@ -65,7 +65,7 @@ Available Commands:
   kube-proxy  Install the kube-proxy addon to a Kubernetes cluster
 `
 
-// addonPhase installs what its second word names.
+// addonPhase installs the add-on named by the subcommand: all, coredns or kube-proxy.
 func (r *run) addonPhase() error {
 	if len(r.words) == 1 {
 		r.Printf(addonHelp)
@@ -75,7 +75,7 @@ func (r *run) addonPhase() error {
 	if len(r.words) > 2 || which != "all" && which != "coredns" && which != "kube-proxy" {
 		return fmt.Errorf("unknown command %q for \"kubeadm init phase addon\"", r.words[len(r.words)-1])
 	}
-	kubernetes := r.version // the newest that it can install
+	kubernetes := r.version // default to kubeadm's own release, the newest that it can install
 	if given := r.text("kubernetes-version"); given != "" {
 		var err error
 		if kubernetes, err = semantic(given); err != nil {
@@ -86,7 +86,7 @@ func (r *run) addonPhase() error {
 		return err
 	}
 	install := r.installer(kubernetes)
-	port, _ := r.flags.GetInt32("apiserver-bind-port") // the flag exists
+	port, _ := r.flags.GetInt32("apiserver-bind-port") // cannot fail: the flag is always defined
 	address := r.text("apiserver-advertise-address")
 	if address == "" {
 		address = r.Env.Machine.IP()
@@ -111,7 +111,7 @@ func (r *run) addonPhase() error {
 	return nil
 }
 
-// installer installs add-ons for a version of the cluster, in the words of this kubeadm.
+// installer returns an add-on installer for the given Kubernetes release that behaves like this kubeadm version.
 func (r *run) installer(kubernetes *api.Release) *addons.Installer {
 	return &addons.Installer{Proc: r.proc, Client: r.client, Printf: r.Printf,
 		Warnf: func(format string, args ...any) { r.warn("dns.go:205", format, args...) },
@@ -120,15 +120,16 @@ func (r *run) installer(kubernetes *api.Release) *addons.Installer {
 			DNSDomain: r.text("service-dns-domain")}}
 }
 
-// endpoint is where kube-proxy reaches the API.
+// proxyEndpoint returns the URL at which kube-proxy reaches the API server.
 func (r *run) endpoint() string {
 	return "https://" + admin.Of(r.Env).Spec().ProxyEndpoint()
 }
 
-// addonNames are the add-ons as phases and as ConfigMaps, in the order of their upgrade.
+// addonNames lists the add-ons in upgrade order. Each name is also that of the add-on's phase and ConfigMap.
 var addonNames = [...]string{"coredns", "kube-proxy"}
 
-// addons upgrades CoreDNS and kube-proxy, from v1.28 on with the last control-plane node.
+// upgradeAddons upgrades CoreDNS and kube-proxy. Since v1.28, this happens only on the last control plane node to be
+// upgraded.
 func (u *upgrade) addons() error {
 	install := u.installer(u.target)
 	install.Upgrade = true
@@ -165,7 +166,7 @@ func (u *upgrade) addons() error {
 	return nil
 }
 
-// tellMissing says that an add-on was never installed, and so is not upgraded.
+// reportMissingAddon reports that an add-on is not upgraded because it was never installed.
 func (u *upgrade) tellMissing(name string) {
 	const then = "deployed for this cluster. Note that once 'kubeadm upgrade apply' supports phases you will have to " +
 		"skip the %s upgrade manually"
@@ -186,13 +187,14 @@ func (u *upgrade) tellMissing(name string) {
 	}
 }
 
-// checkDNS sees that the configuration of CoreDNS can be migrated (RunCoreDNSMigrationCheck).
+// checkDNS verifies that the CoreDNS configuration can be migrated, like RunCoreDNSMigrationCheck.
 func (u *upgrade) checkDNS() error {
 	unsupported, migrate := u.installer(u.target).CheckMigration()
 	return u.judgeChecks([]check{{"CoreDNSUnsupportedPlugins", unsupported}, {"CoreDNSMigration", migrate}})
 }
 
-// unupgraded lists the control planes whose API server is not of this one's image (UnupgradedControlPlaneInstances).
+// unupgradedControlPlanes returns the control plane nodes whose API server image differs from this node's, like
+// UnupgradedControlPlaneInstances.
 func (u *upgrade) unupgraded() (others []string, err error) {
 	pods, _, err := api.ListObjects[*corev1.Pod](u.proc, u.client, metav1.NamespaceSystem, api.ListOptions{})
 	if err != nil {
@@ -208,7 +210,7 @@ func (u *upgrade) unupgraded() (others []string, err error) {
 	if own == "" {
 		return nil, fmt.Errorf("cannot find kube-apiserver image for current control plane instance %s", u.node)
 	}
-	for node, image := range images { // any order: sorted below
+	for node, image := range images { // any order: the result is sorted below
 		if image != own {
 			others = append(others, node)
 		}

@@ -15,15 +15,15 @@ import (
 )
 
 // Models kubeadm certs (cmd/kubeadm/app/cmd/certs.go, phases/certs/renewal, v1.15 to v1.36; up to v1.19 it is kubeadm
-// alpha certs): check-expiration, renew, certificate-key. Leaves out: generate-csr, -o json, external authorities.
+// alpha certs): check-expiration, renew, certificate-key. Leaves out: generate-csr, -o json, external CAs.
 
-// credential is a certificate that can be renewed: a file of its own, or one inside a kubeconfig file.
+// credential is a renewable certificate, stored either in its own file or embedded in a kubeconfig file.
 type credential struct {
 	name, longName, signer string
-	file                   *pki.Certificate // nil: name is a kubeconfig file
+	file                   *pki.Certificate // nil if the certificate is embedded in the kubeconfig file called name
 }
 
-// credentials lists what kubeadm renews, in the order of the alphabet.
+// credentials returns the certificates that kubeadm renews, sorted by name.
 func (r *run) credentials() []credential {
 	const inside = "certificate embedded in the kubeconfig file for the "
 	admin := inside + "admin to use and for kubeadm itself"
@@ -42,7 +42,7 @@ func (r *run) credentials() []credential {
 	return list
 }
 
-// read returns the certificate as it is now.
+// read loads the current certificate from disk.
 func (c *credential) read(r *run) (hardware.Certificate, error) {
 	if c.file != nil {
 		return c.file.Read(r.Env.Machine)
@@ -55,7 +55,7 @@ func (c *credential) read(r *run) (hardware.Certificate, error) {
 	return controlplane.ClientCertificate(text)
 }
 
-// renew makes the certificate anew, for the same user at the same server.
+// renew issues a new certificate for the same user and server.
 func (c *credential) renew(r *run) error {
 	if c.file != nil {
 		return c.file.Make(r.Env.Machine, "", r.terms)
@@ -72,7 +72,7 @@ func (c *credential) renew(r *run) error {
 	return r.Env.Machine.Disk().Write(path, controlplane.KubeconfigWith(config.Server, config.User, id))
 }
 
-// certs is kubeadm certs, and kubeadm alpha certs of old releases.
+// certs implements kubeadm certs, which older releases call kubeadm alpha certs.
 func (r *run) certs() error {
 	if r.version.Minor < 20 && r.Args[1] == "certs" {
 		return errors.New("unknown command \"certs\" for \"kubeadm\"")
@@ -97,7 +97,7 @@ func (r *run) certs() error {
 		r.words[0])
 }
 
-// alphaCerts is what kubeadm certs was called up to v1.19.
+// alphaCerts implements kubeadm alpha certs, the name of kubeadm certs up to v1.19.
 func (r *run) alphaCerts() error {
 	if r.version.Minor < 15 || r.version.Minor > 19 {
 		return errors.New("ksim has kubeadm alpha certs from v1.15 to v1.19; since then it is  kubeadm certs")
@@ -105,7 +105,7 @@ func (r *run) alphaCerts() error {
 	return r.certs()
 }
 
-// tellReading says that the cluster's configuration is read (util/config/cluster.go).
+// logReadingConfig prints the message that the cluster's configuration is being read (util/config/cluster.go).
 func (r *run) tellReading(tag string) {
 	if r.version.Minor >= 32 {
 		r.Printf("[%s] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n[%[1]s] "+
@@ -116,7 +116,8 @@ func (r *run) tellReading(tag string) {
 		tag, configCommand)
 }
 
-// tellSource says where the configuration is read from; without an API server the defaults do (getInternalCfg).
+// loadConfigOrDefaults reads the cluster's configuration and logs that it does so. If the API server is unreachable, it
+// falls back to the defaults (getInternalCfg).
 func (r *run) tellSource(tag string) {
 	if r.version.Minor < 17 {
 		return
@@ -181,7 +182,7 @@ func (r *run) checkExpiration() error {
 	return w.Flush()
 }
 
-// renew renews one certificate, or all.
+// renew renews the named certificate, or all of them if name is "all".
 func (r *run) renew(name string) error {
 	list := r.credentials()
 	if name != "all" {
@@ -208,7 +209,8 @@ func (r *run) renew(name string) error {
 	return nil
 }
 
-// certificatesOf are the certificates that a component has (phases/upgrade/staticpods.go renewCertsByComponent).
+// componentCertificates maps each component to the certificates that are renewed with it (renewCertsByComponent in
+// phases/upgrade/staticpods.go).
 var certificatesOf = map[string][]string{"etcd": {"etcd-server", "etcd-peer", "etcd-healthcheck-client"},
 	apiServer:                 {"apiserver", "apiserver-kubelet-client", "front-proxy-client", "apiserver-etcd-client"},
 	"kube-controller-manager": {"controller-manager.conf"}, "kube-scheduler": {"scheduler.conf"}}

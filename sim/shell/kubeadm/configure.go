@@ -15,12 +15,12 @@ import (
 // Models --config and kubeadm config (cmd/kubeadm/app/cmd/config.go, validation/validation.go, v1.15 to v1.36): print,
 // migrate, validate. Leaves out: component configurations, --allow-experimental-api.
 
-// mixable are the flags that may stand beside --config (ValidateMixedArguments).
+// flagsAllowedWithConfig are the flags that may be combined with --config (ValidateMixedArguments).
 var mixable = []string{"config", "ignore-preflight-errors", "dry-run", "kubeconfig", "v", "certificate-key", "token",
 	"upload-certs", "experimental-upload-certs", "skip-certificate-key-print", "skip-token-print", "skip-phases", "yes",
 	"force", "node-name", "control-plane", "old-config", "new-config", "allow-deprecated-api"}
 
-// readConfig reads the file that --config names; nil if there is no such flag.
+// readConfig reads the file given by --config. It returns nil if the flag is not set.
 func (r *run) readConfig() (*config.File, error) {
 	path := r.text("config")
 	if path == "" {
@@ -38,7 +38,7 @@ func (r *run) readConfig() (*config.File, error) {
 	return r.readFile(path, false)
 }
 
-// readFile reads a configuration file; what is not modelled is said.
+// readConfigFile reads a kubeadm configuration file and warns about fields that are not modeled.
 func (r *run) readFile(path string, strict bool) (*config.File, error) {
 	text, err := r.Env.Machine.Disk().ReadFile(r.Env.Path(path))
 	if err != nil {
@@ -54,7 +54,7 @@ func (r *run) readFile(path string, strict bool) (*config.File, error) {
 	return file, nil
 }
 
-// configure fills in what --config says of a new cluster.
+// configureInit applies the --config file to a kubeadm init.
 func (r *run) configure(i *initialization) error {
 	file, err := r.readConfig()
 	if err != nil || file == nil {
@@ -82,21 +82,22 @@ func (r *run) configure(i *initialization) error {
 	return nil
 }
 
-// set gives a flag the value that a file has for it, if it has one.
+// setFlagFromConfig sets a flag to a value from the configuration file, unless the value is empty or the flag was given
+// explicitly.
 func (r *run) set(flag, value string) {
 	if value != "" && !r.flags.Changed(flag) {
-		_ = r.flags.Set(flag, value) // cannot fail: it takes every text
+		_ = r.flags.Set(flag, value) // cannot fail: the callers pass values that the flag accepts
 	}
 }
 
-// add gives a flag further values.
+// appendToFlag appends values to a string slice flag.
 func (r *run) add(flag string, values []string) {
 	for _, value := range values {
-		_ = r.flags.Set(flag, value) // as above
+		_ = r.flags.Set(flag, value) // cannot fail: the flag accepts any string
 	}
 }
 
-// configureJoin takes the address and the flags of kubeadm join from --config.
+// configureJoin sets the API server address and the flags of kubeadm join from the --config file.
 func (r *run) configureJoin() error {
 	file, err := r.readConfig()
 	if err != nil || file == nil {
@@ -125,8 +126,8 @@ func (r *run) configureJoin() error {
 	return nil
 }
 
-// configureUpgrade takes the flags of an upgrade command, apply or node, from --config; up to v1.30 such a file was a
-// ClusterConfiguration, which takes the place of the cluster's own.
+// configureUpgrade sets the flags of upgrade apply or upgrade node from the --config file. Up to v1.30, that file could
+// be a ClusterConfiguration, which replaces the one stored in the cluster.
 func (r *run) configureUpgrade(command string) error {
 	file, err := r.readConfig()
 	if err != nil || file == nil {
@@ -155,7 +156,7 @@ func (r *run) configureUpgrade(command string) error {
 	}
 	switches := map[string]*bool{"dry-run": step.DryRun, "force": step.ForceUpgrade, "etcd-upgrade": step.EtcdUpgrade,
 		"certificate-renewal": step.CertificateRenewal}
-	for flag, value := range switches { // any order: each its own flag
+	for flag, value := range switches { // any order: each iteration sets a different flag
 		if value != nil {
 			r.set(flag, fmt.Sprint(*value))
 		}
@@ -164,7 +165,7 @@ func (r *run) configureUpgrade(command string) error {
 	return nil
 }
 
-// printDefaults is kubeadm config print init-defaults and join-defaults.
+// printDefaults implements kubeadm config print init-defaults and join-defaults.
 func (r *run) printDefaults() error {
 	if len(r.words) != 1 {
 		return errors.New("missing subcommand; \"kubeadm config print\" is not meant to be run on its own")
@@ -190,7 +191,7 @@ func (r *run) printDefaults() error {
 	return nil
 }
 
-// validateConfig is kubeadm config validate (from v1.26 on).
+// validateConfig implements kubeadm config validate, which exists since v1.26.
 func (r *run) validateConfig() error {
 	if r.text("config") == "" {
 		return errors.New("the --config flag is mandatory")
@@ -202,7 +203,7 @@ func (r *run) validateConfig() error {
 	return nil
 }
 
-// migrateConfig is kubeadm config migrate: the file as this kubeadm writes it.
+// migrateConfig implements kubeadm config migrate, which rewrites a file in this kubeadm's configuration version.
 func (r *run) migrateConfig() error {
 	if r.text("old-config") == "" {
 		return errors.New("the --old-config flag is mandatory")

@@ -23,7 +23,8 @@ import (
 
 const etcdData = phases.EtcdDataDir
 
-// prepareControlPlane fetches the certificates and writes the manifests of all but etcd (control-plane-prepare).
+// prepareControlPlane implements the control-plane-prepare phase: it fetches the certificates and writes all manifests
+// except etcd's.
 func (r *run) prepareControlPlane(n *phases.Node) (err error) {
 	if !r.mayBeControlPlane() {
 		return errors.New("ksim runs control planes only on the control-plane machines of a cluster made with kubeadm")
@@ -67,8 +68,8 @@ func (r *run) prepareControlPlane(n *phases.Node) (err error) {
 	return nil
 }
 
-// checkEtcd wants an answer of every member that etcd lists, be its machine gone for good (phases/etcd/local.go
-// CheckLocalEtcdClusterStatus, v1.36).
+// checkEtcd requires a response from every member that etcd lists, even one whose machine is permanently gone
+// (CheckLocalEtcdClusterStatus in phases/etcd/local.go, v1.36).
 func (r *run) checkEtcd() error {
 	members, err := r.etcdClient()
 	if err != nil {
@@ -80,7 +81,8 @@ func (r *run) checkEtcd() error {
 	return nil
 }
 
-// etcdClient makes a client of all members of a stacked etcd, which it finds by their static pods (NewFromCluster).
+// etcdClient returns a client for all members of a stacked etcd, discovering them through their static pods
+// (NewFromCluster).
 func (r *run) etcdClient() (*etcd.Client, error) {
 	var found []string
 	var err error
@@ -103,7 +105,7 @@ func (r *run) etcdClient() (*etcd.Client, error) {
 	return client, client.Sync()
 }
 
-// etcdWithin is how long kubeadm looks for etcd's pods (constants.go EtcdAPICall, v1.36).
+// etcdDiscoveryTimeout is how long kubeadm waits to find etcd's pods (EtcdAPICall in constants.go, v1.36).
 const etcdWithin = 2 * time.Minute
 
 const joinedControlPlane = `
@@ -125,8 +127,8 @@ Run 'kubectl get nodes' to see this node join the cluster.
 
 `
 
-// joinEtcd adds this machine's member to etcd (etcd-join). In releases that have learners join first, it becomes a
-// voting member once it has caught up (CreateStackedEtcdStaticPodManifestFile).
+// joinEtcd implements the etcd-join phase, which adds this machine's member to etcd. In releases that use learner mode,
+// the member is promoted once it has caught up (CreateStackedEtcdStaticPodManifestFile).
 func (r *run) joinEtcd(n *phases.Node) error {
 	if n.Cluster.Etcd.External != nil {
 		return nil
@@ -175,7 +177,8 @@ func (r *run) addMember(n *phases.Node) error {
 	return client.WaitAvailable(8, 5*time.Second)
 }
 
-// markControlPlane gives the node the labels of its role (phases/markcontrolplane).
+// markControlPlane labels and taints a joining control plane node (phases/markcontrolplane) and prints the success
+// message.
 func (r *run) markControlPlane(n *phases.Node) error {
 	if err := r.connect(adminConf); err != nil {
 		return err
@@ -191,13 +194,13 @@ func (r *run) markControlPlane(n *phases.Node) error {
 	return nil
 }
 
-// markNode labels this machine's node, in the words of the release.
+// markNode applies this release's control plane labels and taints to the machine's Node.
 func (r *run) markNode() error {
 	r.tellMark()
 	return r.patchNode(r.node, types.StrategicMergePatchType, json.RawMessage(r.here().Mark()))
 }
 
-// patchNode changes a Node, trying again for a minute (apiclient.PatchNode).
+// patchNode patches a Node, retrying for up to a minute (apiclient.PatchNode).
 func (r *run) patchNode(name string, kind types.PatchType, change any) error {
 	patch, err := json.Marshal(change)
 	if err != nil {
@@ -211,7 +214,7 @@ func (r *run) patchNode(name string, kind types.PatchType, change any) error {
 	return err
 }
 
-// mark is the phase mark-control-plane.
+// markControlPlanePhase implements the mark-control-plane phase.
 func (i *initialization) mark() error {
 	if i.dry {
 		i.tellMark()
@@ -220,7 +223,7 @@ func (i *initialization) mark() error {
 	return i.markNode()
 }
 
-// tellMark says which labels and taints the node gets.
+// logMarking prints the labels and taints that the node is about to get.
 func (r *run) tellMark() {
 	tag := "mark-control-plane"
 	role := "control-plane"
@@ -245,8 +248,8 @@ func (r *run) tellMark() {
 		"the taints %[5]v\n", tag, r.node, role, said, taints)
 }
 
-// leaveEtcd takes this machine's member out of etcd. The last one stays. Up to v1.18 kubeadm tries to remove that, too,
-// for 50 s, and etcd refuses.
+// leaveEtcd removes this machine's member from etcd, unless it is the last one. Up to v1.18, kubeadm tries for 50s to
+// remove the last member as well, which etcd refuses.
 func (r *run) leaveEtcd() error {
 	client, err := r.etcdClient()
 	if err != nil {

@@ -1,8 +1,9 @@
-// Package kubeadm is the program that makes machines into clusters, and clusters into clusters of the next release.
+// Package kubeadm implements the kubeadm command, which creates clusters, joins and resets nodes, and upgrades
+// clusters.
 //
-// It works as a process of its machine, on that machine's files, its services and the API. What always holds: it
-// installs no packages, and an upgrade restarts no kubelet; the manifests that it writes are what the kubelet then
-// runs, so that every outage is the components' own.
+// It runs as a process of its machine and acts only through that machine's files and services and the API. It installs
+// no packages, and an upgrade does not restart the kubelet. The kubelet runs the manifests that kubeadm writes, so any
+// outage results from the components' own behavior.
 //
-// Start reading at Program, then initPhases and upgrade.control.
+// Start reading at Program, then initPhases and upgrade.upgradeStaticPods.
 package kubeadm

@@ -6,10 +6,10 @@ import (
 	"ksim/sim/cluster/kubeadm/phases"
 )
 
-// Models --dry-run of join, reset and upgrades (cmd/phases/join, reset and upgrade, util/dryrun, v1.36): the checks are
-// real, and the other steps are only printed. Leaves out: the requests that would be sent, word by word.
+// Models --dry-run of join, reset and upgrades (cmd/phases/join, reset and upgrade, util/dryrun, v1.36): the checks
+// really run, and the other steps are only printed. Leaves out: the full text of the requests that would be sent.
 
-// showManifests shows what would be written (dryrunutil.PrintDryRunFiles).
+// showManifests prints the manifests that would be written (dryrunutil.PrintDryRunFiles).
 func (r *run) showManifests(pods []*phases.StaticPod) {
 	for _, pod := range pods {
 		r.Printf("[dryrun] Would write file %q with content:\n", pod.Path())
@@ -19,7 +19,7 @@ func (r *run) showManifests(pods []*phases.StaticPod) {
 	}
 }
 
-// dryReset tells what reset would do.
+// dryRunReset prints what kubeadm reset would do.
 func (r *run) dryReset(dirs, files []string) {
 	if r.Env.Machine.Disk().Exists(manifestDir + "etcd.yaml") {
 		r.Printf("[dryrun] Would remove the etcd member on this node from the etcd cluster\n[dryrun] Would delete contents "+
@@ -30,7 +30,7 @@ func (r *run) dryReset(dirs, files []string) {
 		"directories: %v\n[dryrun] Would delete files: %v\n", dirs, files)
 }
 
-// dryJoin tells what join would do once the cluster is found.
+// dryRunJoin prints what kubeadm join would do after discovering the cluster.
 func (r *run) dryJoin(control bool) error {
 	if control {
 		cluster, err := r.configuration()
@@ -49,7 +49,7 @@ func (r *run) dryJoin(control bool) error {
 	return nil
 }
 
-// dryControl tells what an upgrade of this machine's control plane would do.
+// dryRunStaticPods prints what an upgrade of this machine's control plane would do.
 func (u *upgrade) dryControl() error {
 	cluster, err := u.configuration()
 	if err != nil {
@@ -60,7 +60,7 @@ func (u *upgrade) dryControl() error {
 	return nil
 }
 
-// dryFinish tells what follows in the cluster.
+// dryRunPostUpgrade prints the cluster-wide steps that would follow the control plane upgrade.
 func (u *upgrade) dryFinish() {
 	u.Printf("[dryrun] Would upload the kubeadm ClusterConfiguration to a ConfigMap\n[dryrun] Would upload the kubelet " +
 		"configuration to a ConfigMap\n[dryrun] Would write the CRISocket annotation for the control-plane node\n[dryrun] " +

@@ -14,14 +14,14 @@ import (
 	"ksim/sim/api"
 )
 
-// isConnection tells what the connection met from what a server said.
+// isConnectionError reports whether err is a transport error rather than a response from the API server.
 func isConnection(err error) bool {
 	var status *apierrors.StatusError
 	return err != nil && !errors.As(err, &status)
 }
 
-// checkHealth is CheckClusterHealth (phases/upgrade/health.go): a Job runs (from v1.25 on), control-plane nodes are
-// Ready, the manifests are there. All that is wrong is told at once.
+// checkHealth mirrors CheckClusterHealth (phases/upgrade/health.go). It checks that a Job can run (since v1.25), that
+// the control plane nodes are Ready and that the manifests exist, and reports all failures together.
 func (u *upgrade) checkHealth() error {
 	if err := u.checkDNS(); err != nil {
 		return err
@@ -71,16 +71,16 @@ func ready(n *corev1.Node) bool {
 	})
 }
 
-// jobName is the beginning of the test Job's name (phases/upgrade/health.go).
+// healthCheckJobPrefix is the name prefix of the health check Job (phases/upgrade/health.go).
 const jobName = "upgrade-health-check"
 
-// runJob sees that a Job runs to its end in the cluster.
+// runHealthCheckJob verifies that a Job can run to completion in the cluster.
 func (u *upgrade) runJob(nodes []*corev1.Node) error {
 	jobWithin := 15 * time.Second
-	if u.version.Minor >= 36 { // kubernetes/kubernetes#136273
+	if u.version.Minor >= 36 { // upstream raised the timeout in kubernetes/kubernetes#136273
 		jobWithin = time.Minute
 	}
-	skips := u.version.Minor > 30 || u.version.Minor == 30 && u.version.Patch > 0 // kubernetes/kubernetes#124570
+	skips := u.version.Minor > 30 || u.version.Minor == 30 && u.version.Patch > 0 // upstream added this skip in kubernetes/kubernetes#124570
 	if skips && !slices.ContainsFunc(nodes, func(n *corev1.Node) bool { return !n.Spec.Unschedulable }) {
 		u.Failf(0, "The preflight check \"CreateJob\" was skipped because there are no schedulable Nodes in the cluster.")
 		return nil
@@ -92,12 +92,12 @@ func (u *upgrade) runJob(nodes []*corev1.Node) error {
 	name := fmt.Sprintf("%s-%d", jobName, u.Env.Machine.Clock().Now().UnixMilli())
 	none := int32(0)
 	seconds := int32(jobWithin/time.Second) + 5
-	deadline := int64(jobWithin/time.Second) + 5 // with a margin
+	deadline := int64(jobWithin/time.Second) + 5 // the timeout plus a safety margin
 	meta := metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem}
 	job := &batchv1.Job{ObjectMeta: meta, Spec: batchv1.JobSpec{
 		BackoffLimit: &none, TTLSecondsAfterFinished: &seconds, ActiveDeadlineSeconds: &deadline,
 		Template: corev1.PodTemplateSpec{
-			// pause -v writes its version and ends
+			// pause -v prints its version and exits
 			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"container.ksim.dev/" + jobName: "runs=100ms exits=0"}},
 			Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever,
 				Tolerations: []corev1.Toleration{{Key: role, Effect: corev1.TaintEffectNoSchedule}},

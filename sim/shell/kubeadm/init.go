@@ -14,27 +14,27 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// Models kubeadm init (cmd/kubeadm/app/cmd/init.go, cmd/phases/init, v1.12 to v1.36): its phases, in the order and with
-// the messages of the release, on a machine that has containerd and kubelet. Leaves out: external authorities,
-// patches, what differs in the words of v1.11.
+// Models kubeadm init (cmd/kubeadm/app/cmd/init.go, cmd/phases/init, v1.12 to v1.36): its phases, with each release's
+// order and messages, on a machine that has containerd and the kubelet. Leaves out: external CAs, patches, and the
+// different wording of v1.11.
 
-// initialization is one run of kubeadm init, or of one of its phases.
+// initialization is the state of one run of kubeadm init, or of one of its phases.
 type initialization struct {
 	*run
-	release *api.Release    // of the cluster
-	cluster *config.Cluster // its configuration
-	token   string          // that nodes join with
-	key     string          // that control plane nodes join with; "": certificates are not uploaded
+	release *api.Release    // the Kubernetes release of the new cluster
+	cluster *config.Cluster // the new cluster's configuration
+	token   string          // the bootstrap token with which nodes join
+	key     string          // the certificate key for joining control plane nodes; "" if certificates are not uploaded
 	dry     bool
 }
 
-// phase is a step of init by the name that --skip-phases has for it.
+// phase is a step of kubeadm init. Its name is the one used by --skip-phases.
 type phase struct {
 	name string
 	run  func(*initialization) error
 }
 
-// initPhases lists the phases of a release in their order.
+// initPhases returns the phases of kubeadm init for a minor release, in order.
 func initPhases(minor int) []phase {
 	kubelet := phase{"kubelet-start", (*initialization).startKubelet}
 	certificates := []phase{{"certs", (*initialization).certificates}, {"kubeconfig", (*initialization).kubeconfigs}}
@@ -62,7 +62,7 @@ func initPhases(minor int) []phase {
 		phase{"show-join-command", (*initialization).done})
 }
 
-// initialize is kubeadm init.
+// initialize implements kubeadm init.
 func (r *run) initialize() error {
 	if len(r.words) > 0 {
 		return fmt.Errorf("unknown command %q for \"kubeadm init\"", r.words[0])
@@ -74,7 +74,7 @@ func (r *run) initialize() error {
 	if admin.Of(r.Env).Spec().Topology == spec.External && i.cluster.Etcd.External == nil {
 		return errors.New("ksim runs no etcd on this machine: name the cluster's external etcd in --config")
 	}
-	skipped, _ := r.flags.GetStringSlice("skip-phases") // the flag exists
+	skipped, _ := r.flags.GetStringSlice("skip-phases") // cannot fail: the flag is always defined
 	phases := initPhases(r.version.Minor)
 	for _, name := range skipped {
 		top, _, _ := strings.Cut(name, "/")
@@ -105,7 +105,7 @@ func (r *run) initialize() error {
 	return nil
 }
 
-// partsOf are the parts of a phase that can be run alone (cmd/kubeadm/app/cmd/phases/init, v1.36).
+// subphasesOf returns the subphases of a phase that can be run individually (cmd/kubeadm/app/cmd/phases/init, v1.36).
 func partsOf(phase string) []string {
 	switch phase {
 	case "control-plane":
@@ -123,7 +123,7 @@ func orOneOf(parts []string) string {
 	return ", or one of its parts: " + strings.Join(parts, ", ")
 }
 
-// onePhase is kubeadm init phase NAME [PART], on a machine that may be part of a cluster.
+// runSinglePhase implements kubeadm init phase NAME [SUBPHASE]. The machine may already belong to a cluster.
 func (r *run) onePhase(name string, parts []string) error {
 	i, err := r.newInitialization()
 	if err != nil {
@@ -155,16 +155,17 @@ func (r *run) onePhase(name string, parts []string) error {
 	return nil
 }
 
-// wrapPhase names the phase in which something failed (cmd/phases/workflow/runner.go).
+// wrapPhase prefixes an error with the name of the phase that failed (cmd/phases/workflow/runner.go).
 func wrapPhase(name string, err error) error {
 	var known *failure
-	if errors.As(err, &known) { // its exit status is lost with its type
+	if errors.As(err, &known) { // as upstream, wrapping drops the error's specific exit status
 		err = known.error
 	}
 	return fmt.Errorf("error execution phase %s: %w", name, err)
 }
 
-// in names the phase of join or reset in which something failed; up to some release they had none.
+// wrapPhaseSince is like wrapPhase, but leaves err unchanged before the minor release in which the command gained
+// phases.
 func (r *run) in(phase string, since int, err error) error {
 	if err == nil || r.version.Minor < since {
 		return err
@@ -172,7 +173,7 @@ func (r *run) in(phase string, since int, err error) error {
 	return wrapPhase(phase, err)
 }
 
-// newInitialization reads flags and configuration.
+// newInitialization builds the state of kubeadm init from the flags and the configuration file.
 func (r *run) newInitialization() (*initialization, error) {
 	if !r.mayBeControlPlane() {
 		return nil, errors.New("ksim runs kubeadm init only on the control-plane machines of a cluster made with kubeadm")
@@ -186,7 +187,7 @@ func (r *run) newInitialization() (*initialization, error) {
 		"kubernetes-version": &i.cluster.KubernetesVersion, "pod-network-cidr": &i.cluster.Networking.PodSubnet,
 		"service-cidr": &i.cluster.Networking.ServiceSubnet, "service-dns-domain": &i.cluster.Networking.DNSDomain,
 		"image-repository": &i.cluster.ImageRepository}
-	for name, field := range flags { // any order: each its own field
+	for name, field := range flags { // any order: each iteration sets a different field
 		if r.flags.Changed(name) {
 			*field = r.text(name)
 		}
@@ -207,7 +208,7 @@ func (r *run) newInitialization() (*initialization, error) {
 	return i, nil
 }
 
-// chooseRelease is what --kubernetes-version says or, without it, the newest that this kubeadm can install.
+// chooseRelease selects the release given by --kubernetes-version, or else the newest that this kubeadm can install.
 func (i *initialization) chooseRelease() error {
 	given := i.cluster.KubernetesVersion
 	if given == "" || strings.HasPrefix(given, "stable") {
@@ -229,7 +230,7 @@ func (i *initialization) chooseRelease() error {
 	return nil
 }
 
-// address is where this machine's API server listens.
+// advertiseAddress returns the address of this machine's API server.
 func (i *initialization) address() string {
 	if given := i.text("apiserver-advertise-address"); given != "" {
 		return given
@@ -237,7 +238,7 @@ func (i *initialization) address() string {
 	return i.Env.Machine.IP()
 }
 
-// server is the URL in the kubeconfig files of administrators and nodes.
+// serverURL returns the API server URL for the kubeconfig files of administrators and nodes.
 func (i *initialization) server() string {
 	if i.cluster.ControlPlaneEndpoint != "" {
 		return "https://" + i.cluster.ControlPlaneEndpoint
@@ -245,7 +246,7 @@ func (i *initialization) server() string {
 	return "https://" + i.address() + ":6443"
 }
 
-// wait is the phase wait-control-plane.
+// waitControlPlanePhase implements the wait-control-plane phase.
 func (i *initialization) wait() error {
 	const dir = "/etc/kubernetes/manifests"
 	if i.dry {
@@ -283,7 +284,8 @@ func (i *initialization) wait() error {
 	return i.waitForComponents(elapsed)
 }
 
-// waitForComponents waits until the API server answers, from v1.33 on also for the others.
+// waitForComponents waits until the API server is healthy and, since v1.33, the controller manager and scheduler as
+// well.
 func (i *initialization) waitForComponents(elapsed func() time.Duration) error {
 	healthy := func() bool {
 		_, err := i.client.Do(i.proc, &api.Request{Verb: api.Get, Path: "/healthz", Within: requestWithin})
@@ -323,7 +325,8 @@ func (i *initialization) waitForComponents(elapsed func() time.Duration) error {
 	return nil
 }
 
-// unhealthy says where to look (apiclient.PrintControlPlaneErrorHelpScreen).
+// reportUnhealthy prints troubleshooting hints and returns the error for a component that did not start
+// (apiclient.PrintControlPlaneErrorHelpScreen).
 func (i *initialization) unhealthy(component string, after time.Duration) error {
 	if i.version.Minor >= 33 {
 		i.Printf("[control-plane-check] %s is not healthy after %v\n", component, after)
@@ -338,7 +341,7 @@ func (i *initialization) unhealthy(component string, after time.Duration) error 
 	return errors.New("failed while waiting for the control plane to start: timed out waiting for the condition")
 }
 
-// listens reports whether some program of the machine has a port, as net.Listen finds out.
+// isPortInUse reports whether a process on the machine listens on the port, by trying to bind it.
 func (r *run) listens(port int) bool {
 	listener, err := r.process.Listen(port, func(*hardwareConn) {})
 	if err != nil {

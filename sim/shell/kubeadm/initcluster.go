@@ -19,9 +19,9 @@ import (
 )
 
 // Models what kubeadm stores in the cluster (cmd/kubeadm/app/phases/uploadconfig, copycerts, bootstraptoken, v1.13 to
-// v1.36): its configuration, the certificates of the authorities, encrypted, tokens and the ConfigMap cluster-info.
+// v1.36): its configuration, the encrypted CA certificates, bootstrap tokens and the cluster-info ConfigMap.
 
-// uploadConfig is the phase upload-config.
+// uploadConfigPhase implements the upload-config phase.
 func (i *initialization) uploadConfig() error {
 	i.tellConfig()
 	if i.dry {
@@ -30,7 +30,7 @@ func (i *initialization) uploadConfig() error {
 	return i.uploadConfiguration(i.self())
 }
 
-// uploadConfiguration stores the configuration of kubeadm, and that of the kubelets.
+// uploadConfiguration stores the kubeadm and kubelet configurations in ConfigMaps.
 func (r *run) uploadConfiguration(n *phases.Node) error {
 	own, kubelets := n.Configuration()
 	if err := r.upload(own.Name, own.Data); err != nil {
@@ -41,7 +41,7 @@ func (r *run) uploadConfiguration(n *phases.Node) error {
 	return r.upload(kubelets.Name, kubelets.Data)
 }
 
-// tellConfig says that the configuration is stored.
+// logStoringConfig prints the message that the configuration is being stored.
 func (r *run) tellConfig() {
 	tag, storing := "upload-config", "Storing"
 	if r.version.Minor < 14 {
@@ -54,7 +54,8 @@ func (r *run) tellConfig() {
 		storing)
 }
 
-// configuration is that of the cluster, as kubeadm has stored it.
+// clusterConfiguration returns the ClusterConfiguration from the kubeadm-config ConfigMap, unless --config overrides
+// it.
 func (r *run) configuration() (*config.Cluster, error) {
 	if r.given != nil {
 		given := *r.given
@@ -76,7 +77,7 @@ func (r *run) configuration() (*config.Cluster, error) {
 	return stored, err
 }
 
-// uploadCertificates is the phase upload-certs.
+// uploadCertsPhase implements the upload-certs phase.
 func (i *initialization) uploadCertificates() error {
 	if !i.is("upload-certs") && !i.is("experimental-upload-certs") {
 		flag := "upload-certs"
@@ -98,7 +99,7 @@ func (i *initialization) uploadCertificates() error {
 	return nil
 }
 
-// newKey makes a key for certificates: 32 bytes in hexadecimal digits.
+// newCertificateKey returns a random 32-byte certificate key in hexadecimal.
 func (r *run) newKey() string {
 	random := r.here().Random()
 	key := make([]byte, 32)
@@ -108,7 +109,7 @@ func (r *run) newKey() string {
 	return hex.EncodeToString(key)
 }
 
-// store puts the shared certificates into the cluster, encrypted.
+// uploadCerts encrypts the shared certificates and stores them in the kubeadm-certs Secret.
 func (r *run) store(cluster *config.Cluster, key string) error {
 	r.Printf("[upload-certs] Storing the certificates in Secret \"kubeadm-certs\" in the \"kube-system\" Namespace\n")
 	box, err := lock(key)
@@ -138,15 +139,15 @@ func (r *run) store(cluster *config.Cluster, key string) error {
 	return err
 }
 
-// shortLivedToken makes the token that the certificates in the cluster go with when it expires (phases/copycerts
-// createShortLivedBootstrapToken).
+// createShortLivedToken creates the token that owns the kubeadm-certs Secret, so that the Secret is deleted when the
+// token expires (createShortLivedBootstrapToken in phases/copycerts).
 func (r *run) shortLivedToken() (*corev1.Secret, error) {
-	const term = 2 * time.Hour // constants.DefaultCertTokenDuration
+	const term = 2 * time.Hour // kubeadm's constants.DefaultCertTokenDuration
 	return api.CreateObject(r.proc, r.client, r.here().BareToken(r.here().NewToken(), term,
 		"Proxy for managing TTL for the kubeadm-certs secret"))
 }
 
-// lock is what encrypts certificates with a key (phases/copycerts, util/crypto).
+// newCertificateCipher returns the AES-GCM cipher for a certificate key (phases/copycerts, util/crypto).
 func lock(key string) (cipher.AEAD, error) {
 	bytes, err := hex.DecodeString(key)
 	if err != nil {
@@ -159,7 +160,7 @@ func lock(key string) (cipher.AEAD, error) {
 	return cipher.NewGCM(block)
 }
 
-// download fetches the shared certificates of the cluster.
+// downloadCerts decrypts the shared certificates in the kubeadm-certs Secret and writes them to disk.
 func (r *run) download(cluster *config.Cluster, key string) error {
 	r.Printf("[download-certs] Downloading the certificates in Secret \"kubeadm-certs\" in the \"kube-system\" " +
 		"Namespace\n")
@@ -197,7 +198,7 @@ func (r *run) download(cluster *config.Cluster, key string) error {
 	return nil
 }
 
-// bootstrapToken is the phase bootstrap-token.
+// bootstrapTokenPhase implements the bootstrap-token phase.
 func (i *initialization) bootstrapToken() error {
 	tag, first := "bootstrap-token", "Configured"
 	if i.version.Minor < 14 {
@@ -225,7 +226,7 @@ func (i *initialization) bootstrapToken() error {
 	if i.dry {
 		return nil
 	}
-	ttl, _ := i.flags.GetDuration("token-ttl") // the flag exists
+	ttl, _ := i.flags.GetDuration("token-ttl") // cannot fail: the flag is always defined
 	requests, err := i.self().Bootstrap(i.token, ttl)
 	if err != nil {
 		return fmt.Errorf("failed to load the certificate of the cluster's authority: %w", err)
@@ -239,9 +240,9 @@ func (i *initialization) bootstrapToken() error {
 	return nil
 }
 
-// discover returns the authority of the cluster that the client asks.
+// discoverCA returns the CA certificate from the cluster-info ConfigMap.
 func (r *run) discover() hardware.Certificate {
-	object, _ := r.get(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo) // it may be missing
+	object, _ := r.get(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo) // a missing ConfigMap is treated as empty
 	var text string
 	if info, ok := object.(*corev1.ConfigMap); ok {
 		text = info.Data["kubeconfig"]

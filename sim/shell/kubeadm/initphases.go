@@ -14,13 +14,13 @@ import (
 
 type hardwareConn = hardware.Conn
 
-// worded is the first minor whose init is made of phases.
+// initPhasesSince is the first minor release in which kubeadm init consists of phases.
 const worded = phases.Worded
 
-// say prints a message in the words of old releases, or in those of newer ones.
+// printVersioned prints the message old in releases before initPhasesSince, and the message now in later ones.
 func (r *run) say(old, now string, args ...any) { r.here().Say(old, now, args...) }
 
-// self returns the first node of the new cluster.
+// firstNode returns this machine as the first node of the new cluster.
 func (i *initialization) self() *phases.Node {
 	n := i.onNode(i.cluster, i.release)
 	n.Server = i.server()
@@ -30,16 +30,16 @@ func (i *initialization) self() *phases.Node {
 	return n
 }
 
-// certificates is the phase certs.
+// certsPhase implements the certs phase.
 func (i *initialization) certificates() error {
 	if i.version.Minor >= worded {
 		i.Printf("[certs] Using certificateDir folder %q\n", i.directory(strings.TrimSuffix(pki.Dir, "/")))
 	}
-	serial, _, _ := strings.Cut(i.here().NewToken(), ".") // it tells these authorities from earlier ones
+	serial, _, _ := strings.Cut(i.here().NewToken(), ".") // a random serial distinguishes these CAs from earlier ones
 	return i.self().Certificates(serial)
 }
 
-// kubeconfigs is the phase kubeconfig.
+// kubeconfigPhase implements the kubeconfig phase.
 func (i *initialization) kubeconfigs() error {
 	if i.version.Minor >= worded && i.only == "" {
 		i.Printf("[kubeconfig] Using kubeconfig folder %q\n", i.directory("/etc/kubernetes"))
@@ -47,7 +47,7 @@ func (i *initialization) kubeconfigs() error {
 	return i.self().Kubeconfigs(i.only)
 }
 
-// components is the phase control-plane.
+// controlPlanePhase implements the control-plane phase.
 func (i *initialization) components() error {
 	if i.version.Minor >= worded && i.only == "" {
 		i.Printf("[control-plane] Using manifest folder %q\n", i.directory("/etc/kubernetes/manifests"))
@@ -65,7 +65,7 @@ func (i *initialization) components() error {
 	return nil
 }
 
-// localEtcd is the phase etcd.
+// etcdPhase implements the etcd phase.
 func (i *initialization) localEtcd() error {
 	if i.cluster.Etcd.External != nil {
 		return nil
@@ -86,7 +86,7 @@ func (i *initialization) manifest(pod *phases.StaticPod) error {
 	return i.Env.Machine.Disk().Write(pod.Path(), pod.Manifest())
 }
 
-// startKubelet is the phase kubelet-start.
+// startKubelet implements the kubelet-start phase.
 func (i *initialization) startKubelet() error {
 	if i.dry {
 		i.Printf("[kubelet-start] Writing kubelet configuration to file %q\n", kubeletConfigFile)
@@ -107,7 +107,7 @@ func (i *initialization) startKubelet() error {
 	return admin.Of(i.Env).Systemd(i.node).Restart("kubelet", nil)
 }
 
-// finalizeKubelet is the phase kubelet-finalize.
+// finalizeKubelet implements the kubelet-finalize phase.
 func (i *initialization) finalizeKubelet() error {
 	if i.dry {
 		i.Printf("[kubelet-finalize] Would update %q to point to a rotatable kubelet client certificate and key\n",
@@ -122,9 +122,9 @@ func (i *initialization) finalizeKubelet() error {
 	return i.self().KubeletIdentity(authority)
 }
 
-// installAddons is the phase addon.
+// installAddons implements the addon phase.
 func (i *initialization) installAddons() error {
-	skipped, _ := i.flags.GetStringSlice("skip-phases") // the flag exists
+	skipped, _ := i.flags.GetStringSlice("skip-phases") // cannot fail: the flag is always defined
 	if i.dry {
 		i.Printf("[dryrun] Would apply the add-ons CoreDNS and kube-proxy\n")
 		return nil
@@ -144,7 +144,7 @@ func (i *initialization) installAddons() error {
 	return install.Proxy()
 }
 
-// directory is where a run writes: a dry one leaves the machine's alone.
+// outputDir returns real, or a temporary directory in a dry run.
 func (i *initialization) directory(real string) string {
 	if i.dry {
 		return "/etc/kubernetes/tmp/kubeadm-init-dryrun" + fmt.Sprint(i.process.PID)
@@ -152,7 +152,7 @@ func (i *initialization) directory(real string) string {
 	return real
 }
 
-// showFiles shows the manifests that a dry run would have written (dryrunutil.PrintDryRunFiles).
+// showFiles prints the manifests that a dry run would have written (dryrunutil.PrintDryRunFiles).
 func (i *initialization) showFiles() error {
 	dir := i.directory("")
 	i.Printf("[dryrun] Wrote certificates, kubeconfig files and control plane manifests to the %q directory\n[dryrun] "+

@@ -28,15 +28,15 @@ Run 'kubectl get nodes' on the control-plane to see this node join the cluster.
 
 `
 
-// joinPhases is the first minor release whose kubeadm join has phases, resetPhases that of kubeadm reset.
+// The first minor releases in which kubeadm join and kubeadm reset consist of phases.
 const (
 	joinPhases  = 14
 	resetPhases = 17
 )
 
-// checkDiscovery sees that the arguments say how to find the cluster.
+// checkDiscovery validates the arguments that tell kubeadm join how to discover the cluster.
 func (r *run) checkDiscovery() error {
-	hashes, _ := r.flags.GetStringSlice("discovery-token-ca-cert-hash") // the flag exists
+	hashes, _ := r.flags.GetStringSlice("discovery-token-ca-cert-hash") // cannot fail: the flag is always defined
 	switch {
 	case len(r.words) != 1 || r.text("token") == "":
 		return &failure{exitValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or " +
@@ -49,7 +49,8 @@ func (r *run) checkDiscovery() error {
 	return nil
 }
 
-// findCluster finds the cluster behind an API server's address, and who signs for it.
+// discoverCluster runs the preflight checks and token discovery of kubeadm join. It returns the API server's URL and
+// the cluster's CA.
 func (r *run) findCluster() (server string, authority hardware.Certificate, err error) {
 	r.Printf("[preflight] Running pre-flight checks\n")
 	disk := r.Env.Machine.Disk()
@@ -68,12 +69,13 @@ func (r *run) findCluster() (server string, authority hardware.Certificate, err 
 		return "", authority, err
 	}
 	authority = r.discover()
-	hashes, _ := r.flags.GetStringSlice("discovery-token-ca-cert-hash") // the flag exists
+	hashes, _ := r.flags.GetStringSlice("discovery-token-ca-cert-hash") // cannot fail: the flag is always defined
 	if pin := caHash(authority.Subject); len(hashes) > 0 && hashes[0] != pin {
 		return "", authority, fmt.Errorf("couldn't validate the identity of the API Server: "+
 			"cluster CA found in cluster-info ConfigMap is invalid: none of the public keys %q are pinned", pin)
 	}
-	// It asks again, and this time checks the server's certificate (discovery/token retrieveValidatedConfigInfo).
+	// Fetch cluster-info again, this time verifying the server's certificate (retrieveValidatedConfigInfo in
+	// discovery/token).
 	client.Authority = authority.Subject
 	r.client = admin.Of(r.Env).Client(r.process, client)
 	if !r.until(discoveryWithin, discoveryEvery, func() bool {
@@ -86,7 +88,8 @@ func (r *run) findCluster() (server string, authority hardware.Certificate, err 
 	return server, authority, nil
 }
 
-// How long and how often kubeadm join looks for its cluster (constants.go DiscoveryTimeout, DiscoveryRetryInterval).
+// Timeout and retry interval of cluster discovery in kubeadm join (DiscoveryTimeout and DiscoveryRetryInterval in
+// constants.go).
 const (
 	discoveryWithin = 5 * time.Minute
 	discoveryEvery  = 5 * time.Second
@@ -96,7 +99,7 @@ func (r *run) joinsControlPlane() bool {
 	return r.is("control-plane") || r.is("experimental-control-plane")
 }
 
-// join makes this machine a node of a cluster: a worker, or a control plane.
+// join implements kubeadm join, which adds this machine to a cluster as a worker or control plane node.
 func (r *run) join() error {
 	if err := r.configureJoin(); err != nil {
 		return err
@@ -131,7 +134,8 @@ func (r *run) join() error {
 	if err := admin.Of(r.Env).Systemd(r.node).Restart("kubelet", nil); err != nil {
 		return err
 	}
-	// A kubelet that asks its own API server cannot register before that has its etcd (ControlPlaneKubeletLocalMode).
+	// A kubelet that uses its local API server cannot register until the local etcd member has joined
+	// (ControlPlaneKubeletLocalMode).
 	local := control && r.version.KubeletLocalAPIServer
 	if local {
 		if err := r.joinEtcd(n); err != nil {
@@ -139,7 +143,7 @@ func (r *run) join() error {
 		}
 	}
 	r.Printf("[kubelet-start] Waiting for the kubelet to perform the TLS Bootstrap\n")
-	if !r.until(4*time.Minute, time.Second, func() bool { // constants: KubernetesAPICall, TLSBootstrapTimeout
+	if !r.until(4*time.Minute, time.Second, func() bool { // upstream constants KubernetesAPICall and TLSBootstrapTimeout
 		_, err := r.get(api.Nodes, "", r.node)
 		return err == nil
 	}) {
@@ -161,8 +165,8 @@ func (r *run) join() error {
 	return nil
 }
 
-// restartProxy has kube-proxy ask the cluster that this machine belongs to now, where it is a service of the machine.
-// The DaemonSet that kubeadm installs for it comes with a kubeconfig of its own.
+// restartProxy points kube-proxy at the newly joined cluster if it runs as a systemd service. The kube-proxy DaemonSet
+// that kubeadm installs has its own kubeconfig.
 func (r *run) restartProxy(server, authority string) error {
 	if admin.Of(r.Env).Spec().Addons {
 		return nil
@@ -184,7 +188,7 @@ For information on how to perform this cleanup manually, please see:
 
 `
 
-// reset takes back what join did on this machine; its Node stays until somebody deletes it.
+// reset implements kubeadm reset, which reverts init or join on this machine. It does not delete the Node object.
 func (r *run) reset() error {
 	disk := r.Env.Machine.Disk()
 	cluster := r.readForReset()
@@ -230,15 +234,15 @@ func (r *run) reset() error {
 	return nil
 }
 
-// readForReset reads the configuration of the cluster that this machine may still reach (cmd/reset.go newResetData).
-// It returns nil if there is none.
+// readConfigForReset reads the cluster's configuration, or returns nil if the cluster is unreachable (newResetData in
+// cmd/reset.go).
 func (r *run) readForReset() *config.Cluster {
 	if r.connect(adminConf) != nil {
 		return nil
 	}
 	r.tellReading("reset")
 	cluster, err := r.configuration()
-	if err == nil { // the Node is a part of it, so the etcd member of a deleted Node is not removed
+	if err == nil { // kubeadm also needs the Node, so the etcd member of a deleted Node is not removed
 		if _, err = r.get(api.Nodes, "", r.node); err != nil {
 			err = fmt.Errorf("failed to get node registration: failed to get corresponding node: %w", err)
 		}
@@ -250,8 +254,8 @@ func (r *run) readForReset() *config.Cluster {
 	return cluster
 }
 
-// resetEtcd is the phase remove-etcd-member: the member leaves if the cluster can still be asked, and its data is
-// deleted in any case.
+// resetEtcd implements the remove-etcd-member phase. It removes the member if the cluster is reachable, and deletes the
+// member's data in any case.
 func (r *run) resetEtcd(cluster *config.Cluster) {
 	disk, clustered := r.Env.Machine.Disk(), cluster != nil
 	if !clustered {
@@ -273,7 +277,7 @@ func (r *run) resetEtcd(cluster *config.Cluster) {
 	r.Printf("[reset] Deleted contents of the etcd data directory: %v\n", etcdData)
 }
 
-// removeContainers stops and removes all pods of the machine, as the kubelet is not there to do it.
+// removeContainers stops and removes all pods on the machine, since the kubelet has been stopped.
 func removeContainers(p *sim.Proc, runtime *containerd.Runtime) error {
 	if runtime == nil {
 		return hardware.ErrNotExist

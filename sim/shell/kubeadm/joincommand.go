@@ -53,7 +53,7 @@ and service account keys on each node and then running the following as root:
 
 `
 
-// done is the phase show-join-command.
+// showJoinCommandPhase implements the show-join-command phase.
 func (i *initialization) done() error {
 	if i.dry {
 		i.Printf("[dryrun] Finished dry-running successfully. Above are the resources that would be created\n")

@@ -23,10 +23,10 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models kubeadm's command line (k8s.io/kubernetes cmd/kubeadm/app/cmd, v1.12 to v1.36). Leaves out: patches, parts of
-// phases other than those of the add-ons, kubeconfig, upgrade diff.
+// Models kubeadm's command line (k8s.io/kubernetes cmd/kubeadm/app/cmd, v1.12 to v1.36). Leaves out: patches, subphases
+// other than those of addon, control-plane and kubeconfig, the kubeconfig command, and upgrade diff.
 
-// Program returns kubeadm.
+// Program returns the kubeadm command.
 func Program() *program.Program {
 	return &program.Program{Name: "kubeadm", Usage: "kubeadm init|join|reset|upgrade|token|certs|config|version ...",
 		Help: "create and upgrade the cluster, join and reset nodes", Run: func(c *program.Call) int {
@@ -40,31 +40,31 @@ func Program() *program.Program {
 		}}
 }
 
-// run is one execution.
+// invocation is the state of one run of kubeadm.
 type run struct {
 	*program.Call
-	proc    *sim.Proc // of the process, not of the shell
+	proc    *sim.Proc // the Proc of kubeadm's own process, not the shell's
 	process *hardware.Process
-	only    string       // the part of a phase that is run, "" all
-	version *api.Release // its own
+	only    string       // the subphase to run, or "" for all
+	version *api.Release // kubeadm's own version
 	client  api.Client
 	node    string
 	flags   *pflag.FlagSet
-	words   []string        // arguments that are no flags
-	terms   pki.Terms       // of certificates, as the cluster's configuration has them
-	given   *config.Cluster // by --config of an upgrade, instead of the cluster's configuration
-	advice  program.Advice  // printed after the error
+	words   []string        // the positional arguments
+	terms   pki.Terms       // certificate validity periods from the cluster's configuration
+	given   *config.Cluster // the --config of an upgrade, which replaces the cluster's stored configuration
+	advice  program.Advice  // advice to print after the error message
 }
 
-// onNode returns this machine for kubeadm's phases. cluster is nil on a worker.
+// phaseNode returns this machine as a phases.Node. cluster is nil on a worker.
 func (r *run) onNode(cluster *config.Cluster, release *api.Release) *phases.Node {
 	return &phases.Node{Machine: r.Env.Machine, Kubeadm: r.version, Release: release, Cluster: cluster, Out: r.Stdout}
 }
 
-// here returns this machine for the phases that need no configuration.
+// localNode returns this machine as a phases.Node without a cluster configuration.
 func (r *run) here() *phases.Node { return r.onNode(nil, r.version) }
 
-// mayBeControlPlane reports whether the cluster's description has a control plane of kubeadm's on this machine.
+// mayBeControlPlane reports whether the cluster spec defines this machine as a kubeadm control plane.
 func (r *run) mayBeControlPlane() bool {
 	s := admin.Of(r.Env).Spec()
 	return s.Install == spec.Kubeadm && slices.ContainsFunc(s.Machines(), func(m spec.Machine) bool {
@@ -72,13 +72,13 @@ func (r *run) mayBeControlPlane() bool {
 	})
 }
 
-// failure is an error with the exit status that kubeadm has for it (cmd/kubeadm/app/util/error.go).
+// statusError is an error with a specific kubeadm exit status (cmd/kubeadm/app/util/error.go).
 type failure struct {
 	status int
 	error
 }
 
-// Exit statuses: any error, a pre-flight error, a wrong argument; from v1.34 on all are 1.
+// Exit statuses for general, preflight and validation errors. Since v1.34, all errors exit with 1.
 const (
 	exitError      = 1
 	exitPreflight  = 2
@@ -114,11 +114,11 @@ func (r *run) main() int {
 		len(words))], " "), commandList)
 }
 
-// commandList is what help and errors name.
+// commandList lists the modeled commands, for help and error messages.
 const commandList = "init, init phase, join, reset, upgrade plan, upgrade apply, upgrade node, token create, token " +
 	"list, certs, config images, config print, config migrate, config validate, version"
 
-// report words an error as kubeadm does.
+// reportError prints err as kubeadm does and returns the exit status, which is 0 if err is nil.
 func (r *run) report(err error) int {
 	if err == nil {
 		return 0
@@ -139,7 +139,7 @@ func (r *run) report(err error) int {
 	return r.Failf(status, "%s%v%s", prefix, err, hint)
 }
 
-// parse reads the flags of a verb. Those whose effect is not modelled are not known.
+// parseFlags parses the flags of a command. Flags that are not modeled are rejected as unknown.
 func (r *run) parse(verb string, args []string) error {
 	f := pflag.NewFlagSet("kubeadm", pflag.ContinueOnError)
 	r.flags = f
@@ -164,7 +164,7 @@ func (r *run) parse(verb string, args []string) error {
 	f.Bool("skip-certificate-key-print", false, "")
 	f.Duration("token-ttl", 24*time.Hour, "")
 	f.StringSlice("skip-phases", nil, "")
-	f.StringSlice("apiserver-cert-extra-sans", nil, "") // certificates have no names but one
+	f.StringSlice("apiserver-cert-extra-sans", nil, "") // ignored: simulated certificates have only one name
 	f.Bool("dry-run", false, "")
 	f.String("config", "", "")
 	f.String("old-config", "", "")
@@ -179,7 +179,7 @@ func (r *run) parse(verb string, args []string) error {
 		return fmt.Errorf("%w (or not modelled by ksim for kubeadm %s)", err, verb)
 	}
 	r.words = f.Args()
-	if f.Changed("kubelet-version") && r.version.Minor >= 20 { // deprecated in v1.18, removed in v1.20
+	if f.Changed("kubelet-version") && r.version.Minor >= 20 { // --kubelet-version was deprecated in v1.18 and removed in v1.20
 		r.advice = upgradeNodeAdvice()
 		return errors.New("unknown flag: --kubelet-version")
 	}
@@ -187,16 +187,16 @@ func (r *run) parse(verb string, args []string) error {
 }
 
 func (r *run) is(name string) bool {
-	value, _ := r.flags.GetBool(name) // the flag exists
+	value, _ := r.flags.GetBool(name) // cannot fail: the flag is always defined
 	return value
 }
 
 func (r *run) text(name string) string {
-	value, _ := r.flags.GetString(name) // the flag exists
+	value, _ := r.flags.GetString(name) // cannot fail: the flag is always defined
 	return value
 }
 
-// connect makes the API client that a kubeconfig file of the machine describes.
+// connect creates an API client from the kubeconfig file at path, or from --kubeconfig if that is set.
 func (r *run) connect(path string) error {
 	if given := r.text("kubeconfig"); given != "" {
 		path = r.Env.Path(given)
@@ -214,13 +214,15 @@ func (r *run) connect(path string) error {
 	return nil
 }
 
-// pollEvery is KubernetesAPICallRetryInterval, requestWithin KubernetesAPICall's own (constants.go, v1.36).
+// Retry interval and timeout of API requests (KubernetesAPICallRetryInterval and KubernetesAPICall in constants.go,
+// v1.36).
 const (
 	pollEvery     = 500 * time.Millisecond
 	requestWithin = 10 * time.Second
 )
 
-// until polls until done, at most that long; it reports whether it was.
+// pollUntil calls done at the given interval until it returns true or the timeout expires. It reports whether done
+// succeeded.
 func (r *run) until(within, every time.Duration, done func() bool) bool {
 	deadline := r.proc.Now().Add(within)
 	for !done() {
@@ -232,7 +234,7 @@ func (r *run) until(within, every time.Duration, done func() bool) bool {
 	return true
 }
 
-// get reads an object; nil if it is not there or the API does not answer.
+// getObject reads an object from the API server with a single request.
 func (r *run) get(res *api.Resource, namespace, name string) (api.Object, error) {
 	resp, err := r.client.Do(r.proc, &api.Request{Verb: api.Get, Resource: res, Namespace: namespace, Name: name,
 		Within: requestWithin})
@@ -242,7 +244,7 @@ func (r *run) get(res *api.Resource, namespace, name string) (api.Object, error)
 	return resp.Object, nil
 }
 
-// nodes lists the nodes, trying again while the API does not answer, for a minute at most.
+// listNodes lists all Nodes, retrying for up to a minute.
 func (r *run) nodes() ([]*corev1.Node, error) {
 	var nodes []*corev1.Node
 	var err error
@@ -269,7 +271,7 @@ func (r *run) printVersion() error {
 	return nil
 }
 
-// confirm asks before something that cannot be undone.
+// confirm asks the user to confirm an irreversible action. It returns an error unless the answer is yes.
 func (r *run) confirm(question string) error {
 	answer := r.Confirm(r.proc, r.Stdout, question+" [y/N]: ")
 	if !strings.EqualFold(answer, "y") && !strings.EqualFold(answer, "yes") {

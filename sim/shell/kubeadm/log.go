@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// line is where a message stands in a source file from a minor release on.
+// sourceLine is the line number of a log statement in kubeadm's source, starting with a given minor release.
 type line struct{ minor, number int }
 
-// lines are the places of kubeadm's messages in its .0 releases, by file and, where a file has several, message
-// (cmd/kubeadm/app: util/version.go, util/config, phases/upgrade).
+// sourceLines holds the line numbers of kubeadm's log statements in each .0 release. The key is the file name, followed
+// by a message name if the file has several (cmd/kubeadm/app: util/version.go, util/config, phases/upgrade).
 var lines = map[string][]line{
 	"version.go": {{13, 237}, {14, 240}, {15, 248}, {16, 251}, {18, 252}, {20, 251}, {21, 254}, {22, 255}, {25, 256},
 		{31, 261}, {34, 260}},
@@ -24,16 +24,16 @@ var lines = map[string][]line{
 		{28, 181}, {29, 188}, {30, 181}, {31, 173}},
 }
 
-// warn writes a warning as klog does.
+// warn logs a warning in klog format.
 func (r *run) warn(place, format string, args ...any) { r.tell('W', place, format, args...) }
 
-// tell writes a line as klog does, with its severity and its place in the source: one of lines, or file:line.
+// klog writes a log line in klog format. place is either a key of sourceLines or a literal file:line.
 func (r *run) tell(severity rune, place, format string, args ...any) {
 	r.Failf(0, "%c%s %7d %s] %s", severity, r.Env.Machine.Clock().Now().UTC().Format("0102 15:04:05.000000"),
 		r.process.PID, r.source(place), fmt.Sprintf(format, args...))
 }
 
-// source names the place of a message in this release.
+// sourceLocation returns the file:line of a log statement in this kubeadm release.
 func (r *run) source(place string) string {
 	known := lines[place]
 	if known == nil {

@@ -24,8 +24,8 @@ const (
 	kubeletConfig     = packages.KubeletConfig
 )
 
-// upgradeNode is kubeadm upgrade node: of a control plane after the first, or of a worker; up to v1.14 these are two
-// commands, experimental-control-plane and, for the kubelet's configuration alone, config --kubelet-version.
+// upgradeNode implements kubeadm upgrade node, for workers and additional control plane nodes. Up to v1.14 there were
+// two commands instead: experimental-control-plane, and config --kubelet-version for the kubelet's configuration.
 func (r *run) upgradeNode() error {
 	if len(r.words) > 0 && r.words[0] == "config" {
 		return r.upgradeNodeConfig()
@@ -68,7 +68,7 @@ func (r *run) upgradeNode() error {
 	if r.version.Minor < phased {
 		preflight, phase = "preflight", "upgrade"
 	}
-	if r.version.Minor >= 19 { // cmd/phases/upgrade/node/preflight.go
+	if r.version.Minor >= 19 { // upgrade node has a preflight phase since v1.19 (cmd/phases/upgrade/node/preflight.go)
 		r.Printf("[%s] Running pre-flight checks\n", preflight)
 	}
 	u := &upgrade{r, target}
@@ -100,7 +100,7 @@ func (r *run) upgradeNode() error {
 	return nil
 }
 
-// upgradeControlPlane upgrades the static pods of a control plane after the first (cmd/upgrade/node.go, up to v1.15).
+// upgradeControlPlane upgrades the static pods of an additional control plane node (cmd/upgrade/node.go, up to v1.15).
 func (r *run) upgradeControlPlane() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
@@ -114,7 +114,7 @@ func (r *run) upgradeControlPlane() error {
 	return (&upgrade{r, target}).instance()
 }
 
-// instance upgrades the static pods of one control plane of several, in the words of the release.
+// upgradeInstance upgrades the static pods of one control plane instance, printing this release's messages.
 func (u *upgrade) instance() error {
 	if u.is("dry-run") {
 		return u.dryControl()
@@ -140,7 +140,8 @@ func (u *upgrade) instance() error {
 	return nil
 }
 
-// configured is the version that the cluster was last upgraded to.
+// configuredRelease returns the Kubernetes release in the cluster's configuration, which is the one it was last
+// upgraded to.
 func (r *run) configured() (*api.Release, error) {
 	cluster, err := r.configuration()
 	if err != nil {
@@ -149,7 +150,7 @@ func (r *run) configured() (*api.Release, error) {
 	return api.ParseRelease(cluster.KubernetesVersion)
 }
 
-// upgradeNodeAdvice is for those who type the form of v1.11 to v1.17 on a later release.
+// upgradeNodeAdvice returns the advice for using the upgrade node syntax of v1.11 to v1.17 with a later release.
 func upgradeNodeAdvice() program.Advice {
 	return program.Advice{
 		Reason:  "config and --kubelet-version are gone, because kubeadm now reads the version from the cluster",
@@ -157,7 +158,8 @@ func upgradeNodeAdvice() program.Advice {
 	}
 }
 
-// upgradeNodeConfig writes the configuration for a kubelet of another version (cmd/upgrade/node.go, v1.13).
+// upgradeNodeConfig implements kubeadm upgrade node config, which writes the configuration for a given kubelet version
+// (cmd/upgrade/node.go, v1.13).
 func (r *run) upgradeNodeConfig() error {
 	if !r.version.UpgradeNodeConfigCommand {
 		if r.flags.Changed("kubelet-version") {
@@ -203,7 +205,8 @@ func (r *run) writeFile(path, text string) error {
 	return nil
 }
 
-// writeKubeletConfig is the phase kubelet-config: it writes the file anew; the kubelet reads it when it restarts.
+// writeKubeletConfig implements the kubelet-config phase. It rewrites the configuration file, which the kubelet reads
+// on its next restart.
 func (u *upgrade) writeKubeletConfig() error {
 	if u.is("dry-run") {
 		u.Printf("[dryrun] Would write file %q with content:\n\t%s\n", kubeletConfigFile,
@@ -230,13 +233,14 @@ func (u *upgrade) writeKubeletConfig() error {
 	return nil
 }
 
-// Models what kubeadm upgrade apply of v1.20 to v1.25 changes of the Nodes of control planes (cmd/upgrade/apply.go,
-// phases/upgrade/postupgrade.go): the label and the taint "master" make way for "control-plane" in four steps, one a
+// Models how kubeadm upgrade apply of v1.20 to v1.25 changes control plane Nodes (cmd/upgrade/apply.go,
+// phases/upgrade/postupgrade.go): the "master" label and taint are replaced by "control-plane" in four steps, one per
 // release.
 
 const emptyTaint = ":NoSchedule"
 
-// renameRoles does the step of this release, if it has one. Errors: a Node cannot be written for a minute.
+// migrateRoleLabels performs this release's step, if any, of the migration from "master" to "control-plane". It fails
+// if a Node cannot be updated within a minute.
 func (u *upgrade) renameRoles() error {
 	master, plane := api.LabelMaster, api.LabelControlPlane
 	selected := master
@@ -277,7 +281,7 @@ func (u *upgrade) renameRoles() error {
 	return u.patchNodes(selected, change)
 }
 
-// patchNodes changes all Nodes that have a label.
+// patchNodes applies change to every Node that has the given label.
 func (u *upgrade) patchNodes(label string, change func(*corev1.Node)) error {
 	nodes, err := u.nodes()
 	if err != nil {

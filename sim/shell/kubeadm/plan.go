@@ -12,8 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// plan is kubeadm upgrade plan: what an upgrade to kubeadm's own release, or to the newest patch of the cluster's,
-// would change (cmd/upgrade/plan.go, phases/upgrade/compute.go).
+// upgradePlan implements kubeadm upgrade plan. It shows what an upgrade to kubeadm's own release, or to the newest
+// patch of the cluster's release, would change (cmd/upgrade/plan.go, phases/upgrade/compute.go).
 func (r *run) plan() error {
 	u := &upgrade{r, r.version}
 	if r.version.Minor < phased {
@@ -43,7 +43,7 @@ func (r *run) plan() error {
 		"version: %s\n", shown, r.version.Version(), r.version.Version())
 	if now.Minor == r.version.Minor && now.Patch == r.version.Patch {
 		r.Printf("\n")
-		if r.version.Minor < 19 { // later ones say so only with -v=1
+		if r.version.Minor < 19 { // later releases print this only with -v=1
 			r.Printf("Awesome, you're up-to-date! Enjoy!\n")
 		}
 		return nil
@@ -51,8 +51,9 @@ func (r *run) plan() error {
 	return u.available(now)
 }
 
-// current returns the cluster's version, and as it is shown: that of the server that answers or, from v1.30 on, the
-// newest of all, with a warning when there are several (phases/upgrade/compute.go).
+// currentVersion returns the cluster's version and its display form. Before v1.30 this is the version of the responding
+// API server. Since then it is the newest among all API servers, with a warning if they differ
+// (phases/upgrade/compute.go).
 func (u *upgrade) current() (now *api.Release, shown string, err error) {
 	if u.version.Minor < 30 {
 		if now, err = u.clusterVersion(); err != nil {
@@ -85,7 +86,7 @@ func (u *upgrade) current() (now *api.Release, shown string, err error) {
 		}
 		nodes[version] = append(nodes[version], p.Spec.NodeName)
 	}
-	if now == nil { // its mirror pod is not there yet
+	if now == nil { // no API server has a mirror pod yet
 		now, err = u.clusterVersion()
 		if err != nil {
 			return nil, "", err
@@ -101,16 +102,17 @@ func (u *upgrade) current() (now *api.Release, shown string, err error) {
 	return now, strings.TrimPrefix(now.Version(), "v"), nil
 }
 
-// perNode is the first minor whose plan lists each node; summed ones have a line for each version.
+// perNodePlanSince is the first minor release whose upgrade plan lists each node. Earlier ones print one line per
+// version.
 const perNode = 31
 
-// available sets out the components and their versions before and after.
+// printAvailableUpgrade prints each component's current and target version.
 func (u *upgrade) available(now *api.Release) error {
 	nodes, err := u.nodes()
 	if err != nil {
 		return err
 	}
-	dns, err := u.installer(u.target).DeployedDNS() // "" is shown as it is
+	dns, err := u.installer(u.target).DeployedDNS() // an empty version is printed as an empty cell
 	if err != nil {
 		return fmt.Errorf("[upgrade/versions] FATAL: %w", err)
 	}
@@ -129,7 +131,7 @@ func (u *upgrade) available(now *api.Release) error {
 		for _, n := range nodes {
 			fmt.Fprintf(w, "kubelet\t%s\t%s\t%s\n", n.Name, n.Status.NodeInfo.KubeletVersion, to)
 		}
-		_ = w.Flush() // the shell's streams take everything
+		_ = w.Flush() // write errors on the shell's streams can be ignored
 		u.Printf("\nUpgrade to the latest %s:\n\n", what)
 		pods, _, err := api.ListObjects[*corev1.Pod](u.proc, u.client, metav1.NamespaceSystem, api.ListOptions{})
 		if err != nil {
@@ -150,7 +152,7 @@ func (u *upgrade) available(now *api.Release) error {
 			u.target.CoreDNS)
 		row("etcd", u.target.Etcd)
 	}
-	_ = w.Flush() // the shell's streams take everything
+	_ = w.Flush() // write errors on the shell's streams can be ignored
 	u.Printf("\nYou can now apply the upgrade by executing the following command:\n\n\tkubeadm upgrade apply "+
 		"%s\n\n%s\n\n", to, separator)
 	if u.version.Minor >= 19 {
@@ -161,7 +163,7 @@ func (u *upgrade) available(now *api.Release) error {
 
 const separator = "_____________________________________________________________________"
 
-// configs tells that the components' configurations, which kubeadm has written, need no hand.
+// printComponentConfigs prints the table showing that the component configs need no manual upgrade.
 func (u *upgrade) configs(w *tabwriter.Writer) {
 	u.Printf("\nThe table below shows the current state of component configs as understood by this " +
 		"version of kubeadm.\n" +
@@ -170,11 +172,12 @@ func (u *upgrade) configs(w *tabwriter.Writer) {
 		"upgrade to is denoted in the \"PREFERRED VERSION\" column.\n\n")
 	fmt.Fprintln(w, "API GROUP\tCURRENT VERSION\tPREFERRED VERSION\tMANUAL UPGRADE REQUIRED")
 	fmt.Fprintln(w, "kubeproxy.config.k8s.io\tv1alpha1\tv1alpha1\tno\nkubelet.config.k8s.io\tv1beta1\tv1beta1\tno")
-	_ = w.Flush() // the shell's streams take everything
+	_ = w.Flush() // write errors on the shell's streams can be ignored
 	u.Printf("%s\n\n", separator)
 }
 
-// summed is the plan of older releases: no nodes, and the kubelets counted by version.
+// printSummaryPlan prints the upgrade plan of older releases, which counts kubelets by version instead of listing
+// nodes.
 func (u *upgrade) summed(w *tabwriter.Writer, now *api.Release, nodes []*corev1.Node, what, dns string) {
 	to, header := u.target.Version(), "COMPONENT\tCURRENT\tTARGET"
 	names := []string{"kubelet", apiServer, "kube-controller-manager", "kube-scheduler", "kube-proxy", "CoreDNS", "etcd"}
@@ -202,7 +205,7 @@ func (u *upgrade) summed(w *tabwriter.Writer, now *api.Release, nodes []*corev1.
 		}
 		fmt.Fprintf(w, "%s\t%d x %s\t%s\n", label, count[version], version, to)
 	}
-	_ = w.Flush() // the shell's streams take everything
+	_ = w.Flush() // write errors on the shell's streams can be ignored
 	u.Printf("\nUpgrade to the latest %s:\n\n", what)
 	fmt.Fprintln(w, header)
 	for _, name := range names[1:5] {

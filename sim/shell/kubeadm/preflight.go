@@ -8,17 +8,17 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the checks before kubeadm init (cmd/kubeadm/app/preflight/checks.go, v1.12 to v1.36) that can fail here:
-// ports, files, versions. Leaves out: processors, memory, swap, programs and modules of the kernel, which machines
-// have.
+// Models the preflight checks of kubeadm init (cmd/kubeadm/app/preflight/checks.go, v1.12 to v1.36) that can fail in
+// the simulation: ports, files and versions. Leaves out: the checks for CPUs, memory, swap, programs and kernel
+// modules, which simulated machines always pass.
 
-// check is one of them: its name for --ignore-preflight-errors, and what is wrong.
+// checkResult is the outcome of a preflight check. Its name is the one used by --ignore-preflight-errors.
 type check struct {
 	name string
-	err  error // nil: nothing
+	err  error // nil if the check passed
 }
 
-// preflight is the phase of that name.
+// preflight implements the preflight phase.
 func (i *initialization) preflight() error {
 	i.say("[preflight] running pre-flight checks", "[preflight] Running pre-flight checks")
 	if err := i.judgeChecks(i.checks()); err != nil {
@@ -43,7 +43,7 @@ func (i *initialization) preflight() error {
 	return nil
 }
 
-// checks are those of a first control plane, in their order.
+// runPreflightChecks runs the checks for the first control plane node and returns their results in order.
 func (i *initialization) checks() []check {
 	ports, disk := []int{6443, 10259, 10257}, i.Env.Machine.Disk()
 	if i.version.InsecureManagerPorts {
@@ -79,7 +79,7 @@ func (i *initialization) checks() []check {
 	return append(list, data)
 }
 
-// available sees that a file is not there yet.
+// checkFileAvailable checks that no file exists at path.
 func available(disk *hardware.Disk, path string) check {
 	c := check{name: pathName("FileAvailable", path)}
 	if disk.Exists(path) {
@@ -88,12 +88,13 @@ func available(disk *hardware.Disk, path string) check {
 	return c
 }
 
-// pathName names a check of a path: FileAvailable--etc-kubernetes-kubelet.conf.
+// pathCheckName returns the name of a check on a path, such as FileAvailable--etc-kubernetes-kubelet.conf.
 func pathName(check, path string) string { return check + "-" + strings.ReplaceAll(path, "/", "-") }
 
-// judgeChecks tells of all checks that failed; those that --ignore-preflight-errors names are warnings (RunChecks).
+// reportChecks returns an error listing all failed checks. Those named by --ignore-preflight-errors are only printed as
+// warnings (RunChecks).
 func (r *run) judgeChecks(checks []check) error {
-	ignored, _ := r.flags.GetStringSlice("ignore-preflight-errors") // the flag exists
+	ignored, _ := r.flags.GetStringSlice("ignore-preflight-errors") // cannot fail: the flag is always defined
 	var fatal strings.Builder
 	for _, c := range checks {
 		if c.err == nil {
@@ -114,7 +115,7 @@ func (r *run) judgeChecks(checks []check) error {
 	}
 	told := fmt.Sprintf("[preflight] Some fatal errors occurred:\n%s[preflight] If you know what you are doing, you can "+
 		"make a check non-fatal with `--ignore-preflight-errors=...`", fatal.String())
-	if r.version.Minor >= 34 { // what is wrong is written first, the error names the phase alone
+	if r.version.Minor >= 34 { // since v1.34, the failures are printed separately from the final error
 		r.Failf(0, "%s", told)
 		return &failure{exitError, errPreflight}
 	}

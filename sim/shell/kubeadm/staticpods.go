@@ -22,15 +22,16 @@ const (
 	manifestDir = phases.ManifestDir + "/"
 	apiServer   = "kube-apiserver"
 	hashOf      = "kubernetes.io/config.hash"
-	// manifestWithin is UpgradeManifestTimeout (constants.go).
+	// manifestTimeout is kubeadm's UpgradeManifestTimeout (constants.go).
 	manifestWithin = 5 * time.Minute
 )
 
-// controlPlane are the components in the order of their upgrade (constants.ControlPlaneComponents); etcd comes before.
+// controlPlaneComponents lists the components in upgrade order (constants.ControlPlaneComponents). etcd is upgraded
+// before them.
 var controlPlane = []string{apiServer, "kube-controller-manager", "kube-scheduler"}
 
-// control upgrades the static pods of this machine, one after the other (StaticPodControlPlane). When one fails, the
-// old manifests are put back.
+// upgradeStaticPods upgrades this machine's static pods one at a time (StaticPodControlPlane). If one fails, the old
+// manifests are restored.
 func (u *upgrade) control() error {
 	to := u.target.Version()
 	if u.version.Minor >= phased {
@@ -81,28 +82,28 @@ func (u *upgrade) control() error {
 			return err
 		}
 	}
-	u.Env.Machine.Disk().Remove(s.temp) // the backups stay
+	u.Env.Machine.Disk().Remove(s.temp) // the backup directories are kept
 	if u.version.Minor >= phased {
 		u.Printf("[upgrade/control-plane] The control plane instance for this node was successfully upgraded!\n")
 	}
 	return nil
 }
 
-// restartsEtcd is the first minor that restarts an etcd whose manifest stays as it is: its certificates are renewed
-// with the API server's.
+// restartsEtcdSince is the first minor release that restarts etcd even if its manifest is unchanged, because its
+// certificates are renewed along with the API server's.
 const restartsEtcd = 31
 
-// swap replaces manifests.
+// manifestUpgrader replaces the static pod manifests during an upgrade and can roll them back.
 type swap struct {
 	*upgrade
-	temp, backup, etcdBackup string            // directories
-	hashes                   map[string]string // of the manifests that ran before, by component
-	moved                    []string          // components whose old manifest is in backup
-	serverChanges            bool              // the API server's manifest will be another one
-	stacked                  bool              // etcd runs on this machine; kubeadm has no authority for another one
+	temp, backup, etcdBackup string            // directories for the new manifests, the old manifests and the etcd data backup
+	hashes                   map[string]string // the hash of each component's manifest before the upgrade
+	moved                    []string          // the components whose old manifest has been moved to the backup directory
+	serverChanges            bool              // the upgrade changes the API server's manifest
+	stacked                  bool              // etcd runs on this machine; kubeadm has no CA for an external etcd
 }
 
-// newSwap makes the directories of an upgrade (NewKubeStaticPodPathManagerUsingTempDirs).
+// newManifestUpgrader creates the working directories of an upgrade (NewKubeStaticPodPathManagerUsingTempDirs).
 func (u *upgrade) newSwap() *swap {
 	const dir = "/etc/kubernetes/tmp/kubeadm-"
 	stamp := u.Env.Machine.Clock().Now().UTC().Format("2006-01-02-15-04-05")
@@ -114,13 +115,13 @@ func (u *upgrade) newSwap() *swap {
 	return s
 }
 
-// same reports whether a manifest is already the one that would be written.
+// isManifestUnchanged reports whether the manifest on disk already equals the pod's new one.
 func (s *swap) same(pod *phases.StaticPod) bool {
 	current, _ := s.Env.Machine.Disk().ReadFile(pod.Path())
 	return string(current) == string(pod.Manifest().Text())
 }
 
-// component upgrades one static pod (upgradeComponent).
+// upgradeComponent upgrades one static pod, like kubeadm's function of the same name.
 func (s *swap) component(pod *phases.StaticPod) error {
 	name := pod.Component
 	path := pod.Path()
@@ -150,7 +151,7 @@ func (s *swap) component(pod *phases.StaticPod) error {
 		return s.rollback(name, err)
 	}
 	s.moved = append(s.moved, name)
-	if equal { // so that the kubelet sees it go and come
+	if equal { // give the kubelet time to notice that the manifest was removed
 		s.proc.Sleep(time.Second)
 	}
 	if err := disk.Rename(s.temp+"/"+name+".yaml", path); err != nil {
@@ -173,14 +174,14 @@ func (s *swap) component(pod *phases.StaticPod) error {
 	return nil
 }
 
-// etcd upgrades this machine's member, which it does only while all members are healthy, and waits for it
-// (performEtcdStaticPodUpgrade).
+// upgradeEtcd upgrades this machine's etcd member, provided that all members are healthy, and waits for it to become
+// available (performEtcdStaticPodUpgrade).
 func (s *swap) etcd(pod *phases.StaticPod, members *etcd.Client) error {
 	if err := members.CheckHealth(); err != nil {
 		return fmt.Errorf("etcd cluster is not healthy: %w", err)
 	}
 	disk := s.Env.Machine.Disk()
-	if err := disk.CopyDir(disk, etcdData, s.etcdBackup+"/etcd"); err != nil { // cp -r into a directory that exists
+	if err := disk.CopyDir(disk, etcdData, s.etcdBackup+"/etcd"); err != nil { // kubeadm runs cp -r into an existing directory, hence the subdirectory
 		return fmt.Errorf("failed to back up etcd data: %w", err)
 	}
 	installed := s.etcdInstalled()
@@ -218,7 +219,7 @@ func (s *swap) etcd(pod *phases.StaticPod, members *etcd.Client) error {
 		s.Printf("[upgrade/etcd] Failed to healthcheck etcd: %v\n", err)
 		s.restoreData()
 		s.Printf("[upgrade/etcd] Rolling back etcd manifest\n")
-		_ = s.rollback(etcdName, err) // it returns what it was given
+		_ = s.rollback(etcdName, err) // rollback only wraps the error that it is given
 		if lost := s.awaitPrevious(members); lost != nil {
 			return s.lostEtcd(lost)
 		}
@@ -230,15 +231,15 @@ func (s *swap) etcd(pod *phases.StaticPod, members *etcd.Client) error {
 
 const (
 	etcdName = "etcd"
-	// comparesManifests is the first minor that touches an etcd of the right version whose manifest has changed.
+	// comparesEtcdManifestsSince is the first minor release that upgrades etcd when its manifest changes but its version
+	// does not.
 	comparesManifests = 20
-	// etcdTries is how often kubeadm looks whether all members are healthy after an upgrade, etcdEvery how long it waits
-	// between (retries, retryInterval).
+	// The number of etcd health checks after an upgrade and the delay between them (retries and retryInterval upstream).
 	etcdTries = 10
 	etcdEvery = 15 * time.Second
 )
 
-// etcdInstalled is the tag of the image in etcd's manifest.
+// installedEtcdVersion returns the image tag in etcd's manifest.
 func (s *swap) etcdInstalled() string {
 	text, _ := s.Env.Machine.Disk().ReadFile(manifestDir + "etcd.yaml")
 	_, after, _ := strings.Cut(string(text), "image: ")
@@ -246,11 +247,11 @@ func (s *swap) etcdInstalled() string {
 	return image[strings.LastIndex(image, ":")+1:]
 }
 
-// compareVersions compares versions as 3.5.10-0 by their numbers.
+// compareVersions compares versions such as 3.5.10-0 numerically.
 func compareVersions(a, b string) int {
 	numbers := func(version string) (list []int) {
 		for _, field := range strings.FieldsFunc(version, func(c rune) bool { return c == '.' || c == '-' }) {
-			n, _ := strconv.Atoi(field) // what is no number counts as 0
+			n, _ := strconv.Atoi(field) // a non-numeric field counts as 0
 			list = append(list, n)
 		}
 		return list
@@ -258,7 +259,7 @@ func compareVersions(a, b string) int {
 	return slices.Compare(numbers(a), numbers(b))
 }
 
-// awaitPrevious waits until etcd is healthy again with its old manifest.
+// waitForPreviousEtcd waits until etcd is healthy again with its old manifest.
 func (s *swap) awaitPrevious(members *etcd.Client) error {
 	s.Printf("[upgrade/etcd] Waiting for previous etcd to become available\n")
 	err := members.WaitAvailable(etcdTries, etcdEvery)
@@ -268,8 +269,8 @@ func (s *swap) awaitPrevious(members *etcd.Client) error {
 	return err
 }
 
-// restoreData copies the backup of etcd's data back. As `cp -r` is given a directory that exists, it lands inside that,
-// and changes nothing for etcd (rollbackEtcdData).
+// restoreData copies the etcd data backup back, like rollbackEtcdData. Because `cp -r` is given an existing directory,
+// the copy ends up in a subdirectory and has no effect on etcd.
 func (s *swap) restoreData() {
 	s.Printf("[upgrade/etcd] Rolling back etcd data\n")
 	_, name := path.Split(s.etcdBackup)
@@ -283,7 +284,7 @@ func (s *swap) lostEtcd(err error) error {
 		"here:(%s): %w", s.etcdBackup, err)
 }
 
-// renewFor renews the certificates of a component with it.
+// renewCertificates renews the certificates of a component as part of its upgrade.
 func (s *swap) renewFor(component string) error {
 	if s.version.Minor < 15 || !s.is("certificate-renewal") {
 		return nil
@@ -302,7 +303,7 @@ func (s *swap) renewFor(component string) error {
 	return nil
 }
 
-// hash returns the manifest's hash that the component's mirror pod has.
+// mirrorPodHash returns the manifest hash recorded on a component's mirror pod.
 func (s *swap) hash(component string) (string, error) {
 	pod, err := s.get(api.Pods, metav1.NamespaceSystem, component+"-"+s.node)
 	if err != nil {
@@ -311,7 +312,8 @@ func (s *swap) hash(component string) (string, error) {
 	return pod.GetAnnotations()[hashOf], nil
 }
 
-// hashesOf waits for the mirror pods of components, five minutes for each (WaitForStaticPodControlPlaneHashes).
+// waitForHashes waits up to five minutes for each component's mirror pod and returns their hashes
+// (WaitForStaticPodControlPlaneHashes).
 func (s *swap) hashesOf(components ...string) (map[string]string, error) {
 	found := map[string]string{}
 	for _, name := range components {
@@ -326,7 +328,7 @@ func (s *swap) hashesOf(components ...string) (map[string]string, error) {
 	return found, nil
 }
 
-// hashChange waits until the kubelet has made another mirror pod for a component (WaitForStaticPodHashChange).
+// waitForHashChange waits until the kubelet has replaced a component's mirror pod (WaitForStaticPodHashChange).
 func (s *swap) hashChange(component string) error {
 	var err error
 	if s.until(manifestWithin, pollEvery, func() bool {
@@ -340,10 +342,10 @@ func (s *swap) hashChange(component string) error {
 		manifestWithin, errCondition)
 }
 
-// errCondition is what waits end with that nothing else ended (wait.ErrWaitTimeout).
+// errWaitTimeout is returned when a wait times out without a more specific error, like wait.ErrWaitTimeout.
 var errCondition = errors.New("timed out waiting for the condition")
 
-// running waits until all pods of a component run (WaitForPodsWithLabel).
+// waitForPodsRunning waits until all pods of a component are running (WaitForPodsWithLabel).
 func (s *swap) running(component string) error {
 	told := -1
 	if s.until(manifestWithin, pollEvery, func() bool {
@@ -365,12 +367,12 @@ func (s *swap) running(component string) error {
 	return errCondition
 }
 
-// rollback puts the old manifests back after a component has failed; that of etcd only if etcd is that component
-// (rollbackOldManifests).
+// rollback restores the old manifests after a component has failed. etcd's manifest is restored only if etcd itself
+// failed (rollbackOldManifests).
 func (s *swap) rollback(failed string, err error) error {
 	for _, name := range s.moved {
 		if name != etcdName || failed == etcdName {
-			_ = s.Env.Machine.Disk().Rename(s.backup+"/"+name+".yaml", manifestDir+name+".yaml") // it was moved there
+			_ = s.Env.Machine.Disk().Rename(s.backup+"/"+name+".yaml", manifestDir+name+".yaml") // cannot fail: the manifest was moved to the backup earlier
 		}
 	}
 	return fmt.Errorf("couldn't upgrade control plane. kubeadm has tried to recover everything into the earlier state. "+

@@ -32,7 +32,7 @@ func (r *run) createToken() error {
 			return fmt.Errorf("the bootstrap token %q was not of the form %q", token, tokenForm)
 		}
 	}
-	ttl, _ := r.flags.GetDuration("ttl") // the flag exists
+	ttl, _ := r.flags.GetDuration("ttl") // cannot fail: the flag is always defined
 	if _, err := api.CreateObject(r.proc, r.client, r.here().Token(token, ttl, "")); err != nil {
 		return err
 	}
@@ -53,12 +53,13 @@ func (r *run) createToken() error {
 	return nil
 }
 
-// tokenForm is what a token looks like (k8s.io/cluster-bootstrap token/api/types.go BootstrapTokenPattern).
+// tokenPattern matches a bootstrap token (BootstrapTokenPattern in k8s.io/cluster-bootstrap token/api/types.go).
 const tokenForm = `\A([a-z0-9]{6})\.([a-z0-9]{16})\z`
 
 func validToken(token string) bool { return regexp.MustCompile(tokenForm).MatchString(token) }
 
-// caHash is the pin of a cluster's authority. There is no key behind it: it is that of its name.
+// caHash returns the discovery hash of a cluster's CA. Simulated CAs have no real key, so the CA's name is hashed
+// instead.
 func caHash(authority string) string {
 	sum := sha256.Sum256([]byte(authority))
 	return "sha256:" + hex.EncodeToString(sum[:])
@@ -99,8 +100,8 @@ func (r *run) listTokens() error {
 
 func orNone(text string) string { return cmp.Or(text, "<none>") }
 
-// checkToken sees that a token is one of the cluster's. Whether its time is over is for the controller manager to say,
-// which deletes it then: the clock of the machine that joins does not matter.
+// checkToken verifies that a bootstrap token exists in the cluster. It does not check expiry: the controller manager
+// deletes expired tokens, so the joining machine's clock is irrelevant.
 func (r *run) checkToken(token string) error {
 	id, secret, _ := strings.Cut(token, ".")
 	var found api.Object

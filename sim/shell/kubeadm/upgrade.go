@@ -17,13 +17,14 @@ import (
 )
 
 // Models kubeadm upgrade apply and node (cmd/kubeadm/app/cmd/upgrade, cmd/phases/upgrade, phases/upgrade, v1.13 and
-// v1.36; the wording changes with v1.32): checks, version policy, etcd first, then one static pod after the other,
-// roll-back. Leaves out: patches.
+// v1.36; the wording changes with v1.32): checks, the version policy, upgrading etcd and then each static pod in turn,
+// and rollback. Leaves out: patches.
 
-// phased is the first minor whose upgrade commands are made of phases, and word what they do differently.
+// upgradePhasesSince is the first minor release whose upgrade commands consist of phases, which also changed their
+// messages.
 const phased = 32
 
-// upgrade is an upgrade of this machine's control plane, or node.
+// upgrade is an upgrade of this machine's control plane or node to a target release.
 type upgrade struct {
 	*run
 	target *api.Release
@@ -81,7 +82,7 @@ func (r *run) apply() error {
 	return nil
 }
 
-// semantic reads a version as v1.36.0 or 1.36.0. Those that ksim does not know are refused as unknown.
+// parseFullVersion parses a version such as v1.36.0 or 1.36.0. It rejects releases that ksim does not know.
 func semantic(text string) (*api.Release, error) {
 	if strings.Count(text, ".") != 2 {
 		return nil, fmt.Errorf("couldn't parse version %q: %q is not a full version, as v1.36.0", text, text)
@@ -89,7 +90,8 @@ func semantic(text string) (*api.Release, error) {
 	return api.ParseRelease(text)
 }
 
-// prepare does everything before the first change: connection, health, policy, confirmation, images.
+// prepare performs the steps before the first change: connecting, checking health and version policy, asking for
+// confirmation and pulling images.
 func (u *upgrade) prepare() error {
 	old, tag := u.version.Minor < phased, "upgrade"
 	if old {
@@ -133,11 +135,11 @@ func (u *upgrade) prepare() error {
 	return nil
 }
 
-// supported refuses a cluster whose configuration names a release that this kubeadm cannot deploy, also with --force
-// (NormalizeKubernetesVersion, app/util/config/common.go).
+// checkClusterSupported rejects a cluster whose configured release this kubeadm cannot deploy, even with --force
+// (NormalizeKubernetesVersion in app/util/config/common.go).
 func (r *run) supported(tag string) error {
 	now, err := r.configured()
-	if api.IsNotFound(err) { // enforceRequirements
+	if api.IsNotFound(err) { // as in kubeadm's enforceRequirements
 		r.Printf("[upgrade/config] In order to upgrade, a ConfigMap called \"kubeadm-config\" in the kube-system namespace " +
 			"must exist.\n[upgrade/config] Without this information, 'kubeadm upgrade' won't know how to configure your " +
 			"upgraded cluster.\n")
@@ -154,7 +156,7 @@ func (r *run) supported(tag string) error {
 	return nil
 }
 
-// configTag stands before what is wrong with the configuration (enforceRequirements, cmd/upgrade/common.go).
+// configTag returns the tag that prefixes configuration errors (enforceRequirements in cmd/upgrade/common.go).
 func (r *run) configTag() string {
 	if r.version.Minor < 30 {
 		return "upgrade/config"
@@ -164,7 +166,8 @@ func (r *run) configTag() string {
 
 const configCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
 
-// pullTime is how long the images of a control plane take. chosen: some 150 MB on a fast line.
+// pullTime is how long it takes to pull the control plane images. An estimate for about 150 MB over a fast connection;
+// not measured.
 const pullTime = 15 * time.Second
 
 func (u *upgrade) pullImages() {
@@ -189,7 +192,7 @@ func (u *upgrade) pullImages() {
 	}
 }
 
-// images is kubeadm config images list and pull.
+// configImages implements kubeadm config images list and pull.
 func (r *run) images() error {
 	release := r.version
 	if given := r.text("kubernetes-version"); given != "" {
@@ -218,7 +221,7 @@ func (r *run) images() error {
 
 var gitVersion = regexp.MustCompile(`"gitVersion": *"([^"]+)"`)
 
-// clusterVersion is that of the API server that answers.
+// clusterVersion returns the version of the API server that responds to the request.
 func (r *run) clusterVersion() (*api.Release, error) {
 	var resp *api.Response
 	var err error
@@ -236,7 +239,7 @@ func (r *run) clusterVersion() (*api.Release, error) {
 	return api.ParseRelease(found[1])
 }
 
-// enforcePolicy is EnforceVersionPolicies (phases/upgrade/policy.go).
+// enforcePolicy checks the version skew policy, like EnforceVersionPolicies (phases/upgrade/policy.go).
 func (u *upgrade) enforcePolicy() error {
 	what := "[upgrade/preflight] You have chosen to upgrade"
 	if u.version.Minor < phased {
@@ -292,6 +295,7 @@ func (u *upgrade) enforcePolicy() error {
 	return err
 }
 
+// reportPolicyViolations returns an error for mandatory violations, and for skippable ones unless --force is set.
 func (u *upgrade) judge(mandatory, skippable []string) error {
 	argument, prefix := "the version argument", ""
 	if u.version.Minor < phased {
@@ -312,11 +316,12 @@ func (u *upgrade) judge(mandatory, skippable []string) error {
 	return nil
 }
 
-// tooOldKubelets lists the versions of kubelets that kubeadm lets no such API server be with.
+// tooOldKubelets returns the kubelet versions in the cluster that kubeadm's skew policy does not allow with the target
+// release.
 func (u *upgrade) tooOldKubelets() []string {
 	nodes, err := u.nodes()
 	if err != nil {
-		return nil // not critical: kubeadm goes on without it
+		return nil // kubeadm skips this check if it cannot list the Nodes
 	}
 	var old []string
 	for _, n := range nodes {
@@ -330,7 +335,7 @@ func (u *upgrade) tooOldKubelets() []string {
 	return old
 }
 
-// finish does what follows once the control plane of this machine is the new one.
+// postUpgrade performs the steps that follow the upgrade of this machine's control plane.
 func (u *upgrade) finish() error {
 	old := u.version.Minor < phased
 	cluster, err := u.configuration()
@@ -359,7 +364,7 @@ func (u *upgrade) finish() error {
 	return err
 }
 
-// upload creates or replaces a ConfigMap of kube-system, trying again for a minute.
+// uploadConfigMap creates or replaces a ConfigMap in kube-system, retrying for up to a minute.
 func (r *run) upload(name string, data map[string]string) error {
 	var err error
 	r.until(time.Minute, pollEvery, func() bool {

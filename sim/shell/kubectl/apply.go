@@ -20,12 +20,12 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl apply (pkg/cmd/apply/apply.go, patcher.go, v0.36): the last applied object is in an annotation; the
-// patch is calculated from that, the server's object and the new file. Leaves out: --applyset.
+// Models kubectl apply (pkg/cmd/apply/apply.go, patcher.go, v0.36): the last applied configuration is kept in an
+// annotation, and the patch is computed from it, the live object and the new manifest. Leaves out: --applyset.
 
 const lastApplied = corev1.LastAppliedConfigAnnotation
 
-// applier is one execution of apply.
+// applier is the state of one kubectl apply.
 type applier struct {
 	*kubectl
 	dry     dryRun
@@ -48,7 +48,7 @@ func runApply(k *kubectl, args []string) error {
 		return err
 	}
 	list, problems := k.documents()
-	if len(problems) > 1 { // they are one error beside those of the objects
+	if len(problems) > 1 { // kubectl reports all file errors as one entry next to the per-object errors
 		problems = []error{utilerrors.NewAggregate(problems)}
 	}
 	if err := k.each(list, problems, a.apply); err != nil {
@@ -95,7 +95,7 @@ func (a *applier) validate() error {
 	return nil
 }
 
-// printsObjects reports whether -o asks for whole objects, which come at the end.
+// printsObjects reports whether -o requests complete objects, which are printed together at the end.
 func (a *applier) printsObjects() bool { return a.has("output") && a.text("output") != "name" }
 
 func (a *applier) done(obj api.Object, what string) error {
@@ -106,7 +106,7 @@ func (a *applier) done(obj api.Object, what string) error {
 	return a.say(obj, what, a.dry)
 }
 
-// apply creates an object or patches it.
+// apply creates an object or patches the existing one.
 func (a *applier) apply(d *document) error {
 	if d.object.GetName() == "" && d.object.GetGenerateName() != "" {
 		return fmt.Errorf("from %s: cannot use generate name with apply", d.object.GetGenerateName())
@@ -147,7 +147,7 @@ func (a *applier) apply(d *document) error {
 	return a.done(next, "configured")
 }
 
-// applyOnServer leaves it to the server to merge, and to know who owns which field.
+// applyOnServer performs a server-side apply, in which the API server merges the object and tracks field ownership.
 func (a *applier) applyOnServer(d *document) error {
 	obj, err := a.sendApply(d, d.raw, a.serverSideManager())
 	if apierrors.IsUnsupportedMediaType(err) {
@@ -177,7 +177,7 @@ func (a *applier) serverSideManager() string {
 	return "kubectl"
 }
 
-// sendApply applies content to the object of a document.
+// sendApply sends content as a server-side apply patch for the document's object.
 func (a *applier) sendApply(d *document, content map[string]any, manager string) (api.Object, error) {
 	text, err := compact(content)
 	if err != nil {
@@ -199,11 +199,12 @@ func (a *applier) sendPatch(d *document, r *api.Request) (api.Object, error) {
 	return resp.Object, nil
 }
 
-// keepsLastApplied owns the annotation of client-side apply, which stays so that people can return to that.
+// lastAppliedManager is the field manager that owns the client-side apply annotation, which is preserved so that users
+// can switch back.
 const keepsLastApplied = "kubectl-last-applied"
 
-// migrate takes over the fields that client-side apply has set, and applies again, so that those go that the document
-// no longer has (saveLastApplyAnnotationIfNecessary and migrateToSSAIfNecessary, since v1.26).
+// migrateToServerSide takes ownership of the fields set by client-side apply and applies again, which removes the
+// fields that the document no longer has (saveLastApplyAnnotationIfNecessary and migrateToSSAIfNecessary, since v1.26).
 func (a *applier) migrate(d *document, obj api.Object) (_ api.Object, err error) {
 	annotation := fieldpath.NewSet(fieldpath.MakePathOrDie("metadata", "annotations", lastApplied))
 	ownersBy := func(operation metav1.ManagedFieldsOperationType) sets.Set[string] {
@@ -255,14 +256,15 @@ are the ways you can resolve this warning:
   stop managing the field (remove it from their configuration).
 See https://kubernetes.io/docs/reference/using-api/server-side-apply/#conflicts`
 
-// Tries of a patch that meets conflicts (pkg/cmd/apply/patcher.go).
+// Retry parameters for a patch that fails with a conflict (pkg/cmd/apply/patcher.go).
 const (
 	maxPatchRetries   = 5
 	triesBeforePause  = 1
 	pauseBetweenTries = time.Second
 )
 
-// change patches an object that exists. A conflict is tried again; with --force the object is made anew.
+// patchWithRetry patches an existing object, retrying on conflicts. With --force, an object that cannot be patched is
+// recreated.
 func (a *applier) change(at *info, d *document) (next api.Object, unchanged bool, err error) {
 	var patch []byte
 	for try := 0; ; try++ {
@@ -304,10 +306,10 @@ func (a *applier) patchOnce(at *info, d *document) (api.Object, []byte, error) {
 	return next, patch, err
 }
 
-// makeAnew deletes an object that cannot be changed, waits until it is gone and creates what is wanted.
+// deleteAndCreate deletes an object that cannot be patched, waits until it is gone and creates the desired one.
 func (a *applier) makeAnew(at *info, d *document) (api.Object, error) {
-	grace, _ := a.flags.GetInt("grace-period")   // cannot fail: the verb has the flag
-	timeout, _ := a.flags.GetDuration("timeout") // cannot fail
+	grace, _ := a.flags.GetInt("grace-period")   // cannot fail: the command defines this flag
+	timeout, _ := a.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	x := &deleter{kubectl: a.kubectl, grace: int64(grace)}
 	if err := x.delete(at); err != nil {
 		return nil, err
@@ -317,7 +319,7 @@ func (a *applier) makeAnew(at *info, d *document) (api.Object, error) {
 	}
 	original := at.object.DeepCopyObject().(api.Object)
 	made, err := a.createObject(at.resource, d.object, dryNone)
-	if err != nil { // better the old one than none
+	if err != nil { // try to restore the original object
 		original.SetResourceVersion("")
 		original.SetDeletionTimestamp(nil)
 		original.SetDeletionGracePeriodSeconds(nil)
@@ -329,7 +331,8 @@ func (a *applier) makeAnew(at *info, d *document) (api.Object, error) {
 	return made, err
 }
 
-// threeWayPatch leads from what was applied last and what the server has now to what is wanted.
+// threeWayPatch computes the patch that turns the current object into the modified one, given the last applied
+// (original) configuration.
 func threeWayPatch(res *api.Resource, original, modified, current []byte) ([]byte, types.PatchType, error) {
 	empty := res.New()
 	meta, err := strategicpatch.NewPatchMetaFromStruct(empty)

@@ -15,7 +15,7 @@ import (
 )
 
 // Models kubectl apply view-last-applied, set-last-applied, edit-last-applied (pkg/cmd/apply,
-// pkg/cmd/util/editor/editoptions.go, v0.36). Leaves out: as kubectl edit does.
+// pkg/cmd/util/editor/editoptions.go, v0.36). Leaves out: the same features as for kubectl edit.
 
 func runViewLastApplied(k *kubectl, args []string) error {
 	found, err := k.readAll(args, true)
@@ -31,7 +31,7 @@ func runViewLastApplied(k *kubectl, args []string) error {
 		case at.file != "":
 			return fmt.Errorf("error when no last-applied-configuration annotation found on resource: %s\n %q: %v", at.name,
 				at.file, nil)
-		default: // the real one says nothing either, and shows none of the others
+		default: // the real kubectl also exits silently, without showing the other objects
 			return nil
 		}
 	}
@@ -145,7 +145,7 @@ func runEditLastApplied(k *kubectl, args []string) error {
 	return k.editObjects(lastAppliedHeader, shown, k.saveLastApplied)
 }
 
-// saveLastApplied writes edited configurations into the annotations of their objects.
+// saveLastApplied stores edited configurations in the last-applied annotations of their objects.
 func (k *kubectl) saveLastApplied(text string) error {
 	documents, err := k.readDocument("edited-file", text)
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models kubectl attach and run -i (pkg/cmd/attach, pkg/cmd/run, v0.36). What a person types into a shell of a
-// container is run there, command by command. Leaves out: --detach-keys, terminals for other programs than shells.
+// Models kubectl attach and run -i (pkg/cmd/attach, pkg/cmd/run, v0.36). Commands typed into a container's shell are
+// run there one at a time. Leaves out: --detach-keys, and terminals for programs other than shells.
 
 func runAttach(k *kubectl, args []string) error {
 	if len(args) == 0 {
@@ -35,8 +35,8 @@ func runAttach(k *kubectl, args []string) error {
 	return k.attached(pods[0], container, "")
 }
 
-// attached shows what a container writes until it ends, and gives it what there is to read. A person at a terminal goes
-// on in its shell; then is run after that.
+// attach forwards standard input to a container and streams its output until it exits. An interactive user enters the
+// container's shell instead; the command then runs after that shell exits.
 func (k *kubectl) attached(pod *corev1.Pod, container, then string) error {
 	pod, err := k.begun(pod, container)
 	if err != nil {
@@ -52,7 +52,7 @@ func (k *kubectl) attached(pod *corev1.Pod, container, then string) error {
 	if k.is("stdin") && !k.Stdin.Terminal() {
 		input = k.Stdin.All(k.proc)
 	}
-	_, _ = k.containerOf(pod, "attach", container, url.Values{"stdin": {input}}) // if it has ended, there is its log
+	_, _ = k.containerOf(pod, "attach", container, url.Values{"stdin": {input}}) // ignore errors: if the container has exited, its log is still shown
 	if k.is("tty") {
 		k.process.OnTerm(func() { k.process.Go("interrupt", func(p *sim.Proc) { k.interrupt(p, pod, container) }) })
 	}
@@ -63,26 +63,26 @@ func (k *kubectl) attached(pod *corev1.Pod, container, then string) error {
 	return shown.follow(&unread{}, k.proc.Now().Add(kubeletWriteTimeout))
 }
 
-// interactive reports whether what follows the command is typed into the container. In a script that needs -t, and then
-// goes on until exit, as after ssh.
+// interactive reports whether subsequent commands are typed into the container. In a script this requires -t and lasts
+// until exit, as with ssh.
 func (k *kubectl) interactive() bool {
 	return k.is("stdin") && k.Stdin.Terminal() && (k.Stdin != nil || k.is("tty"))
 }
 
-// interrupt passes Ctrl-C on to the container, as a terminal does, and deletes a pod that was made with --rm. The
-// prompt is back by then, so nothing more is printed.
+// interrupt forwards Ctrl-C to the container and deletes a pod created with --rm. It prints nothing, because the prompt
+// has already returned.
 func (k *kubectl) interrupt(p *sim.Proc, pod *corev1.Pod, container string) {
 	k.Stdout, k.Stderr = io.Discard, io.Discard
 	if k.verb == "run" && k.is("rm") {
 		k.client.Start(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name},
-			func(*api.Response, error) {}) // if it fails, the pod stays
+			func(*api.Response, error) {}) // best effort: if the deletion fails, the pod remains
 	}
 	_, _ = k.client.Do(p, &api.Request{Verb: api.Get, Resource: api.Pods, Subresource: "attach", Namespace: pod.Namespace,
-		Name: pod.Name, Path: container + "?interrupt"}) // the container may have ended
+		Name: pod.Name, Path: container + "?interrupt"}) // ignore errors: the container may have exited
 	k.process.Exit(130, "interrupted")
 }
 
-// again returns a pod as it is now.
+// refreshPod fetches the current state of a pod.
 func (k *kubectl) again(pod *corev1.Pod) (*corev1.Pod, error) {
 	resp, err := k.do(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
 	if err != nil {
@@ -93,7 +93,7 @@ func (k *kubectl) again(pod *corev1.Pod) (*corev1.Pod, error) {
 	return now, nil
 }
 
-// runOf returns a container that runs, nil if it does not.
+// runningContainer returns the pod's named container from its node's runtime, or nil if it is not running.
 func (k *kubectl) runOf(pod *corev1.Pod, container string) *containerd.Container {
 	if runtime := admin.Of(k.Env).Containerd(pod.Spec.NodeName); runtime != nil {
 		if run := runtime.Find(pod.Namespace, pod.Name, container); run != nil && run.State == containerd.Running {
@@ -103,7 +103,8 @@ func (k *kubectl) runOf(pod *corev1.Pod, container string) *containerd.Container
 	return nil
 }
 
-// enter has the terminal go on in a shell of a container; false: the container is not there any more.
+// enterContainer opens a nested interactive shell in a container. It returns false if the container is no longer
+// running.
 func (k *kubectl) enter(pod *corev1.Pod, container, then string) bool {
 	run := k.runOf(pod, container)
 	if run == nil {
@@ -111,13 +112,13 @@ func (k *kubectl) enter(pod *corev1.Pod, container, then string) bool {
 	}
 	k.Login = &program.Login{Env: run.Environment(), Find: run.Find, Then: then,
 		Lasts: func() bool { return run.State == containerd.Running }}
-	if then != "" { // the container's own shell reads no more
+	if then != "" { // on exit, send EOF to the container's own shell
 		k.Login.Left = func() { run.Feed("") }
 	}
 	return true
 }
 
-// waitsForCommands reports whether a container is a shell that reads commands.
+// waitsForCommands reports whether the container runs a shell that reads commands from stdin.
 func waitsForCommands(pod *corev1.Pod, container string) bool {
 	all := allContainers(pod)
 	at := slices.IndexFunc(all, func(c corev1.Container) bool { return c.Name == container })
@@ -133,9 +134,9 @@ func isShell(name string) bool {
 	return slices.Contains([]string{"sh", "bash", "ash", "dash"}, path.Base(name))
 }
 
-// begun waits until a container of a pod has started, and returns the pod then.
+// waitForContainerStart waits until a container has started and returns the updated pod.
 func (k *kubectl) begun(pod *corev1.Pod, container string) (*corev1.Pod, error) {
-	const within, pause = time.Minute, 200 * time.Millisecond // --pod-running-timeout
+	const within, pause = time.Minute, 200 * time.Millisecond // the timeout is the default of --pod-running-timeout
 	for deadline := k.proc.Now().Add(within); k.proc.Now() < deadline; k.proc.Sleep(pause) {
 		now, err := k.again(pod)
 		if err != nil || hasStarted(now, container) || now.Status.Phase == corev1.PodSucceeded ||
@@ -146,7 +147,7 @@ func (k *kubectl) begun(pod *corev1.Pod, container string) (*corev1.Pod, error) 
 	return nil, errors.New("timed out waiting for the condition")
 }
 
-// hasStarted reports whether a container runs or has run.
+// hasStarted reports whether a container is running or has run.
 func hasStarted(pod *corev1.Pod, container string) bool {
 	all := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses,
 		pod.Status.EphemeralContainerStatuses)

@@ -46,7 +46,7 @@ func runWhoAmI(k *kubectl, args []string) error {
 	return nil
 }
 
-// reviewed has the API server answer a question.
+// createReview submits a review object, such as a SelfSubjectAccessReview, and returns the API server's result.
 func reviewed[T api.Object](k *kubectl, question T) (answer T, err error) {
 	resp, err := k.do(&api.Request{Verb: api.Create, Resource: api.ResourceOf(question), Object: question})
 	if err != nil {
@@ -55,7 +55,8 @@ func reviewed[T api.Object](k *kubectl, question T) (answer T, err error) {
 	return resp.Object.(T), nil
 }
 
-// runCanI asks the API server with a SelfSubjectAccessReview (cani.go). No: the exit status is 1.
+// runCanI implements kubectl auth can-i with a SelfSubjectAccessReview (cani.go). It exits with status 1 if the action
+// is denied.
 func runCanI(k *kubectl, args []string) error {
 	if k.is("list") {
 		return k.listRules(args)
@@ -98,7 +99,7 @@ func runCanI(k *kubectl, args []string) error {
 	return nil
 }
 
-// knownVerbs are those that need no warning, for paths and for resources.
+// knownVerbs returns the verbs that can-i accepts without a warning, for non-resource URLs or for resources.
 func knownVerbs(paths bool) []string {
 	if paths {
 		return []string{"get", "put", "post", "head", "options", "delete", "patch", "*"}
@@ -107,8 +108,8 @@ func knownVerbs(paths bool) []string {
 		"impersonate", "*", "approve", "sign", "escalate", "attest"}
 }
 
-// listRules prints all that somebody may do in a namespace, what belongs to one resource in one line (cani.go
-// printStatus, component-helpers auth/rbac/validation/policy_compact.go).
+// listRules implements can-i --list, which prints the user's permissions in a namespace with one line per resource
+// (printStatus in cani.go, component-helpers auth/rbac/validation/policy_compact.go).
 func (k *kubectl) listRules(args []string) error {
 	if len(args) > 0 {
 		return usagef("list option must be specified with no arguments")
@@ -153,7 +154,7 @@ func (k *kubectl) listRules(args []string) error {
 	return nil
 }
 
-// compacted joins the verbs of rules for the same resource, and sorts them as kubectl does: by their text.
+// compactRules merges the verbs of rules for the same resource, and sorts the rules by their text as kubectl does.
 func compacted(rules []rbacv1.PolicyRule) []rbacv1.PolicyRule {
 	var all []rbacv1.PolicyRule
 	for _, r := range rules {
@@ -174,7 +175,8 @@ func compacted(rules []rbacv1.PolicyRule) []rbacv1.PolicyRule {
 	return all
 }
 
-// attributes says of what resource it is asked; a warning tells of one that does not exist or has no namespace.
+// resourceAttributes returns the resource attributes of an access review. It warns if the resource type does not exist
+// or is not namespaced.
 func (k *kubectl) attributes(verb, what string) *authorizationv1.ResourceAttributes {
 	kind, name, _ := strings.Cut(what, "/")
 	at := &authorizationv1.ResourceAttributes{Namespace: k.namespace, Verb: verb, Resource: kind, Name: name,

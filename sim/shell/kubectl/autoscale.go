@@ -24,8 +24,8 @@ func runAutoscale(k *kubectl, args []string) error {
 	if err := required(k, "max"); err != nil {
 		return err
 	}
-	least, _ := k.flags.GetInt32("min") // cannot fail: the verb has the flag
-	most, _ := k.flags.GetInt32("max")  // cannot fail
+	least, _ := k.flags.GetInt32("min") // cannot fail: the command defines this flag
+	most, _ := k.flags.GetInt32("max")  // cannot fail: the command defines this flag
 	switch {
 	case most < 1:
 		return fmt.Errorf("--max=MAXPODS is required and must be at least 1, max: %d", most)
@@ -72,9 +72,9 @@ func runAutoscale(k *kubectl, args []string) error {
 	return err
 }
 
-// metricsWanted reads --cpu-percent, --cpu and --memory.
+// metricsFromFlags builds the autoscaler's metrics from --cpu-percent, --cpu and --memory.
 func (k *kubectl) metricsWanted() ([]autoscalingv2.MetricSpec, error) {
-	percent, _ := k.flags.GetInt32("cpu-percent") // cannot fail: the verb has the flag
+	percent, _ := k.flags.GetInt32("cpu-percent") // cannot fail: the command defines this flag
 	cpu := k.text("cpu")
 	if percent > 0 && cpu != "" {
 		return nil, errors.New("--cpu-percent and --cpu are mutually exclusive")
@@ -100,7 +100,7 @@ func (k *kubectl) metricsWanted() ([]autoscalingv2.MetricSpec, error) {
 	return metrics, nil
 }
 
-// metricTarget reads 80%, 500m, or a number in the unit that is usual.
+// metricTarget parses a percentage such as 80%, a quantity such as 500m, or a bare number in the given default unit.
 func metricTarget(name corev1.ResourceName, text, unit string) (autoscalingv2.MetricTarget, error) {
 	if number, isPercent := strings.CutSuffix(text, "%"); isPercent {
 		percent, err := strconv.ParseInt(number, 10, 32)

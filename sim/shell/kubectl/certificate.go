@@ -27,7 +27,7 @@ func deny(k *kubectl, args []string) error {
 		Message: "This CSR was denied by kubectl certificate deny."}, certificatesv1.CertificateApproved)
 }
 
-// judge gives requests for certificates a condition, if they have not the opposite one.
+// setCSRConditions adds a condition to each named CertificateSigningRequest, unless it already has the opposite one.
 func (k *kubectl) judge(names []string, done string, verdict certificatesv1.CertificateSigningRequestCondition,
 	opposite certificatesv1.RequestConditionType) error {
 	if len(names) == 0 && !k.has("filename") && !k.has("kustomize") {
@@ -59,7 +59,7 @@ func (k *kubectl) judge(names []string, done string, verdict certificatesv1.Cert
 	return err
 }
 
-// judgeTries is how often a conflict is tried again.
+// maxCSRRetries is how often an update of a CertificateSigningRequest is retried after a conflict.
 const judgeTries = 10
 
 func (k *kubectl) judgeOne(at *info, verdict certificatesv1.CertificateSigningRequestCondition,

@@ -16,15 +16,15 @@ import (
 	"ksim/sim/api"
 )
 
-// Models how kubectl finds the objects that it changes, and its output about them (cli-runtime pkg/resource/builder.go,
-// pkg/printers/name.go, v0.36).
+// Models how kubectl selects the objects that it changes, and how it reports on them (cli-runtime
+// pkg/resource/builder.go, pkg/printers/name.go, v0.36).
 
-// info is an object that a command works on.
+// resourceInfo identifies an object that a command operates on.
 type info struct {
 	resource        *api.Resource
 	namespace, name string
-	object          api.Object // as the server has it, or as a file does with --local
-	file            string     // that names it; "": the arguments do
+	object          api.Object // the live object or, with --local, the one from the file; nil until it is fetched
+	file            string     // the file that names the object; "" if it was named by arguments
 }
 
 const missingResource = `You must provide one or more resources by argument or filename.
@@ -34,14 +34,14 @@ Example resource specifications include:
    '<resource> <name>'
    '<resource>'`
 
-// has reports whether the verb has a flag and it is set to more than nothing.
+// hasFlag reports whether the command defines the flag and its value is neither empty nor false.
 func (k *kubectl) has(flag string) bool {
 	f := k.flags.Lookup(flag)
 	return f != nil && f.Value.String() != "" && f.Value.String() != "[]" && f.Value.String() != "false"
 }
 
-// chosen finds what arguments, files or selectors name, without reading objects that are named. byType: a type alone
-// means all of it.
+// selectObjects returns the objects that the arguments, files or selectors refer to. Objects given by name are not
+// fetched yet. If byType is true, a type without a name selects all its objects.
 func (k *kubectl) chosen(args []string, byType bool) ([]*info, error) {
 	if k.has("filename") || k.has("kustomize") {
 		if len(args) > 0 {
@@ -62,7 +62,7 @@ func (k *kubectl) chosen(args []string, byType bool) ([]*info, error) {
 	}
 	selected := k.has("selector") || k.has("field-selector") || k.has("all")
 	switch named := len(list) > 0 && list[0].name != ""; {
-	case named && selected && strings.ContainsAny(args[0], "/,"): // TYPE,TYPE NAME is read as TYPE/NAME TYPE/NAME
+	case named && selected && strings.ContainsAny(args[0], "/,"): // TYPE,TYPE NAME is treated as TYPE/NAME TYPE/NAME
 		return nil, errors.New("selectors and the all flag cannot be used when passing resource/name arguments")
 	case named && selected:
 		return nil, errors.New("name cannot be provided when a selector is specified")
@@ -86,7 +86,7 @@ func (k *kubectl) chosen(args []string, byType bool) ([]*info, error) {
 	return found, nil
 }
 
-// inFiles are the objects that files name.
+// infosFromFiles returns the objects named in the -f files.
 func (k *kubectl) inFiles() ([]*info, error) {
 	list, problems := k.documents()
 	var found []*info
@@ -100,13 +100,13 @@ func (k *kubectl) inFiles() ([]*info, error) {
 		switch {
 		case local && strings.HasPrefix(k.verb, "set"):
 			at.object = d.object
-		case k.verb == "expose" || k.verb == "autoscale": // the file says all that they want to know
+		case k.verb == "expose" || k.verb == "autoscale": // these commands need only the file's content
 			at.object = d.object
 			if d.err != nil {
 				problems = append(problems, d.err)
 				continue
 			}
-		case local: // as it was written
+		case local: // use the object exactly as written in the file
 			at.object = &unstructured.Unstructured{Object: d.raw}
 		}
 		found = append(found, at)
@@ -121,7 +121,7 @@ func (k *kubectl) namespaceOf(res *api.Resource) string {
 	return ""
 }
 
-// read gets the object of an info that has none yet.
+// loadObject fetches the object of a resourceInfo, unless it is already loaded.
 func (k *kubectl) read(at *info) error {
 	if at.object != nil {
 		return nil
@@ -133,8 +133,8 @@ func (k *kubectl) read(at *info) error {
 	return err
 }
 
-// visit does something with everything that arguments, files or selectors name. What fails keeps the others from
-// nothing.
+// visit calls do for each object that the arguments, files or selectors refer to. A failure does not stop the remaining
+// objects.
 func (k *kubectl) visit(args []string, byType bool, do func(at *info) error) (visited int, err error) {
 	found, err := k.chosen(args, byType)
 	if err != nil && len(found) == 0 {
@@ -147,7 +147,7 @@ func (k *kubectl) visit(args []string, byType bool, do func(at *info) error) (vi
 	return visited, together(err, failed)
 }
 
-// together returns several errors as one, nil for none.
+// aggregateErrors flattens several errors into one. It returns nil if there are none.
 func together(list ...error) error {
 	var all []error
 	for _, err := range list {
@@ -164,7 +164,7 @@ func together(list ...error) error {
 	return utilerrors.NewAggregate(all)
 }
 
-// eachOf reads the objects and does something with each.
+// visitInfos loads each object and calls do for it. It returns the number of objects visited.
 func (k *kubectl) eachOf(found []*info, do func(at *info) error) (visited int, err error) {
 	var problems []error
 	for _, at := range found {
@@ -180,7 +180,8 @@ func (k *kubectl) eachOf(found []*info, do func(at *info) error) (visited int, e
 	return visited, together(problems...)
 }
 
-// say prints an object in the wanted format; by its name and what was done to it if none is wanted.
+// printResult prints an object in the requested output format, or by default its name followed by the operation
+// performed.
 func (k *kubectl) say(obj api.Object, done string, dry dryRun) error {
 	format := k.format()
 	format.Operation = done + dry.after()
@@ -194,14 +195,14 @@ func (k *kubectl) say(obj api.Object, done string, dry dryRun) error {
 	return printer.PrintObj(k.content(obj), k.Stdout)
 }
 
-// printsTypes reports whether the verb prints what it has made itself, whose fields stand in JSON in their own order,
-// and not in the alphabet's.
+// printsTypedObjects reports whether the command prints objects that it built itself. Their JSON fields appear in
+// struct order rather than alphabetically.
 func (k *kubectl) printsTypes() bool {
 	verb, _, sub := strings.Cut(k.verb, " ")
 	return verb == "create" && sub || slices.Contains([]string{"run", "expose", "autoscale", "set"}, verb)
 }
 
-// patch sends a patch for an object and returns what became of it.
+// patch sends a patch for an object and returns the updated object.
 func (k *kubectl) patch(at *info, kind types.PatchType, patch []byte, dry dryRun) (api.Object, error) {
 	resp, err := k.do(&api.Request{Verb: api.Patch, Resource: at.resource, Namespace: at.namespace, Name: at.name,
 		Patch: patch, PatchType: kind, DryRun: dry == dryServer, FieldManager: k.manager()})
@@ -211,19 +212,19 @@ func (k *kubectl) patch(at *info, kind types.PatchType, patch []byte, dry dryRun
 	return resp.Object, nil
 }
 
-// manager names who changes fields: --field-manager, else kubectl-VERB.
+// fieldManager returns the value of --field-manager, or kubectl-VERB by default.
 func (k *kubectl) manager() string {
 	return cmp.Or(k.text("field-manager"), "kubectl-"+strings.Fields(k.verb)[0])
 }
 
-// nothingFound is what some commands say when a selector matches nothing.
+// printNoResources prints the message for a selector that matches nothing.
 func (k *kubectl) nothingFound() { k.Failf(0, "No resources found in %s namespace.", k.namespace) }
 
-// resourceName is how errors name an object's type: deployments.apps.
+// resourceName returns a resource's name as used in error messages, such as deployments.apps.
 func resourceName(res *api.Resource) string { return res.GroupResource().String() }
 
-// pairsOf parts TYPE NAME... from KEY=VALUE and KEY-; what: "label", "annotation" (pkg/cmd/util/helpers.go
-// GetResourcesAndPairs).
+// splitResourcesAndPairs separates TYPE NAME... arguments from KEY=VALUE and KEY- arguments. what, such as "label", is
+// used in errors (GetResourcesAndPairs in pkg/cmd/util/helpers.go).
 func pairsOf(args []string, what string) (resources, pairs []string, err error) {
 	for _, s := range args {
 		pair := strings.Contains(s, "=") && s[0] != '=' || strings.HasSuffix(s, "-") && s != "-"
@@ -239,7 +240,7 @@ func pairsOf(args []string, what string) (resources, pairs []string, err error) 
 	return resources, pairs, nil
 }
 
-// decodeAs reads JSON into a new object of the type that another one has.
+// decodeAs decodes JSON into a new object of the same type as like.
 func decodeAs(like api.Object, text []byte) (api.Object, error) {
 	next := reflect.New(reflect.TypeOf(like).Elem()).Interface().(api.Object)
 	err := json.Unmarshal(text, next)

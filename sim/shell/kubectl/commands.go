@@ -10,11 +10,11 @@ import (
 
 type action func(k *kubectl, args []string) error
 
-// commands are the commands of kubectl that ksim has. One whose subcommands are not here takes their names as
-// arguments.
+// commands returns the modeled kubectl commands by name. If a command's subcommands are not listed, it receives their
+// names as arguments.
 func commands() map[string]action {
 	all := plainCommands()
-	for name, run := range configCommands() { // any order: into a map
+	for name, run := range configCommands() { // any order: each iteration sets a different map key
 		all["config "+name] = func(k *kubectl, args []string) error {
 			c, err := k.readConfig()
 			if err != nil {
@@ -23,13 +23,13 @@ func commands() map[string]action {
 			return run(k, c, args)
 		}
 	}
-	for name, m := range makings() { // any order: into a map
+	for name, m := range makings() { // any order: each iteration sets a different map key
 		all["create "+name] = m.run
 	}
 	return all
 }
 
-// plainCommands are the commands apart from the subcommands of config and the generators of create.
+// plainCommands returns all commands except the subcommands of config and the generators of create.
 func plainCommands() map[string]action {
 	return map[string]action{
 		"annotate":                func(k *kubectl, args []string) error { return k.tag(args, "annotation") },
@@ -91,13 +91,14 @@ func plainCommands() map[string]action {
 	}
 }
 
-// Verbs returns the names of all verbs that there are, in the alphabet's order.
+// Verbs returns the names of all modeled top-level commands, sorted.
 func Verbs() []string {
 	names := slices.Sorted(maps.Keys(commands()))
 	return slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name, " ") })
 }
 
-// actionOf returns what a command does, and the words of its name that it takes as arguments; nil: ksim has it not.
+// implementationOf returns the function that implements a command, and the subcommand names to pass to it as arguments.
+// run is nil if the command is not modeled.
 func actionOf(command *usage.Command) (run action, words []string) {
 	all, name := commands(), strings.Fields(command.Path)[1:]
 	for i := len(name); i > 0; i-- {
@@ -108,12 +109,12 @@ func actionOf(command *usage.Command) (run action, words []string) {
 	return nil, nil
 }
 
-// asksNobody reports whether a command wants no server, and no valid kubeconfig.
+// isOfflineCommand reports whether a command needs neither a server nor a valid kubeconfig.
 func asksNobody(verb string) bool {
 	return strings.HasPrefix(verb+" ", "config ")
 }
 
-// unmodelledFlags are the flags of kubectl's commands that ksim has not.
+// unmodeledFlags lists, for each command, the real kubectl's flags that ksim does not support.
 var unmodelledFlags = map[string]string{
 	"api-resources":           "show-managed-fields",
 	"apply":                   "subresource",

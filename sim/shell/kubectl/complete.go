@@ -10,9 +10,10 @@ import (
 )
 
 // Models shell completion (pkg/util/completion and each command's ValidArgs, v0.36): subcommands first, then types,
-// names and flags. Leaves out: values of flags, but for namespaces.
+// names and flags. Leaves out: flag values other than namespaces.
 
-// typesOf are the types that commands take, by the beginning of their path; those of a name without one are behind "/".
+// completionTypes maps a command path prefix to the resource types that the command accepts. A leading "/" marks a
+// command that takes names of that type directly.
 var typesOf = [...][2]string{
 	{"kubectl rollout pause", "deployment"},
 	{"kubectl rollout resume", "deployment"},
@@ -27,15 +28,15 @@ var typesOf = [...][2]string{
 	{"kubectl logs", "/pods"}, {"kubectl exec", "/pods"},
 	{"kubectl certificate", "/certificatesigningrequests"},
 	{"kubectl get", ""}, {"kubectl describe", ""}, {"kubectl delete", ""}, {"kubectl edit", ""}, {"kubectl explain", ""},
-	{"kubectl label", ""}, {"kubectl annotate", ""}, {"kubectl patch", ""}, {"kubectl wait", ""}, // "": all types
+	{"kubectl label", ""}, {"kubectl annotate", ""}, {"kubectl patch", ""}, {"kubectl wait", ""}, // "" means that all types are accepted
 }
 
-// begunLine is a command line as far as it is typed.
+// partialCommandLine is the parsed form of a command line that is still being typed.
 type begunLine struct {
 	command   *usage.Command
-	args      []string // of the command, without flags
+	args      []string // the command's positional arguments
 	namespace string
-	flag      *usage.Flag // the one whose value comes next
+	flag      *usage.Flag // the flag whose value is being completed, if any
 }
 
 func readBegun(all usage.Commands, words []string) begunLine {
@@ -72,7 +73,8 @@ func readBegun(all usage.Commands, words []string) begunLine {
 	return line
 }
 
-// Complete returns words that may follow others of a kubectl command line, in place of one that is begun.
+// Complete returns completion candidates for a kubectl command line, given the preceding words and the partial word
+// prefix.
 func Complete(cluster admin.Cluster, before []string, begun string) []string {
 	all := usage.Read()
 	line := readBegun(all, before)
@@ -143,7 +145,7 @@ func resourceCalled(name string) *api.Resource {
 	return nil
 }
 
-// named are the names of a type's objects, as the cluster has them; none for a type that is not known.
+// objectNames returns the names of a resource's objects in the cluster, or nil if res is nil.
 func named(cluster admin.Cluster, res *api.Resource, namespace string) []string {
 	if res == nil {
 		return nil

@@ -11,9 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// Models kubectl config (pkg/cmd/config, v0.36): what shows a kubeconfig here, what changes it in a file of its own.
+// Models kubectl config (pkg/cmd/config, v0.36): the subcommands that display a kubeconfig.
 
-// configCommands are the subcommands of config, which work on the kubeconfig and ask no server.
+// configCommands returns the subcommands of config, which operate on the kubeconfig without contacting a server.
 func configCommands() map[string]func(*kubectl, *kubeconfig, []string) error {
 	return map[string]func(*kubectl, *kubeconfig, []string) error{
 		"view": viewConfig, "get-contexts": listContexts, "current-context": currentContext,
@@ -46,7 +46,8 @@ func currentContext(k *kubectl, c *kubeconfig, _ []string) error {
 	return nil
 }
 
-// secretFields are replaced where a kubeconfig is shown (client-go tools/clientcmd/api/helpers.go).
+// secretFields maps the fields that are redacted in config view to their placeholders (client-go
+// tools/clientcmd/api/helpers.go).
 var secretFields = map[string]string{"token": "REDACTED", "password": "REDACTED", "client-key-data": "DATA+OMITTED",
 	"client-certificate-data": "DATA+OMITTED", "certificate-authority-data": "DATA+OMITTED"}
 
@@ -67,7 +68,7 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 		c.Users = slices.DeleteFunc(c.Users, func(x configUser) bool { return x.Name != current.Context.User })
 	}
 	hide := func(fields map[string]any) {
-		for name, instead := range secretFields { // any order: each field by itself
+		for name, instead := range secretFields { // any order: each field is redacted independently
 			if _, ok := fields[name]; ok && !k.is("raw") {
 				fields[name] = instead
 			}
@@ -88,7 +89,7 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 		return err
 	}
 	content := plain(c.full())
-	if k.minor() < omitsTimestamps { // what is empty is written, too
+	if k.minor() < omitsTimestamps { // older releases also print the empty preferences
 		content["preferences"] = map[string]any{}
 	}
 	return printer.PrintObj(&unstructured.Unstructured{Object: content}, k.Stdout)
@@ -126,7 +127,7 @@ func listContexts(k *kubectl, c *kubeconfig, names []string) error {
 	return nil
 }
 
-// unexpected is how config's subcommands refuse their arguments: after their help.
+// unexpectedArgs prints the help of a config subcommand and returns the error for invalid arguments.
 func (k *kubectl) unexpected(args []string) error {
 	k.printHelp()
 	return fmt.Errorf("Unexpected args: [%s]", strings.Join(args, " "))

@@ -10,7 +10,7 @@ import (
 )
 
 // Models kubectl config set, unset, set-*, delete-*, use-context, rename-context (pkg/cmd/config, v0.36). Leaves out:
-// credentials from programs.
+// exec credential plugins.
 
 func useContext(k *kubectl, c *kubeconfig, args []string) error {
 	switch {
@@ -65,7 +65,7 @@ func setContext(k *kubectl, c *kubeconfig, args []string) error {
 	if context == nil {
 		done, context = "created", c.addContext(name)
 	}
-	for flag, to := range map[string]*string{"namespace": &context.Context.Namespace, // any order: each its own field
+	for flag, to := range map[string]*string{"namespace": &context.Context.Namespace, // any order: each iteration sets a different field
 		"cluster": &context.Context.Cluster, "user": &context.Context.User} {
 		if k.flags.Changed(flag) {
 			*to = k.text(flag)
@@ -80,7 +80,7 @@ func (c *kubeconfig) addContext(name string) *configContext {
 	return &c.Contexts[len(c.Contexts)-1]
 }
 
-// cluster returns the fields of a cluster, which is made if there is none.
+// ensureCluster returns the fields of the named cluster entry, creating it if necessary.
 func (c *kubeconfig) cluster(name string) map[string]any {
 	i := slices.IndexFunc(c.Clusters, func(x configCluster) bool { return x.Name == name })
 	if i < 0 {
@@ -90,7 +90,7 @@ func (c *kubeconfig) cluster(name string) map[string]any {
 	return c.Clusters[i].Cluster
 }
 
-// credentials returns the fields of a user, who is made if there is none.
+// ensureUser returns the fields of the named user entry, creating it if necessary.
 func (c *kubeconfig) credentials(name string) map[string]any {
 	i := slices.IndexFunc(c.Users, func(x configUser) bool { return x.Name == name })
 	if i < 0 {
@@ -134,14 +134,14 @@ func setCluster(k *kubectl, c *kubeconfig, args []string) error {
 	return k.write(c)
 }
 
-// setField writes what a flag says into the field of its name.
+// setField copies a flag's value to the kubeconfig field of the same name, if the flag was given.
 func (k *kubectl) setField(fields map[string]any, flag string) {
 	if k.flags.Changed(flag) {
 		fields[flag] = k.text(flag)
 	}
 }
 
-// setFile writes the path of a file, or with --embed-certs what is in it.
+// setFile stores the file path given by a flag or, with --embed-certs, the file's content.
 func (k *kubectl) setFile(fields map[string]any, flag string) error {
 	if !k.has(flag) {
 		return nil
@@ -198,7 +198,7 @@ func setCredentials(k *kubectl, c *kubeconfig, args []string) error {
 	return k.write(c)
 }
 
-// deleteConfig makes the command that removes a context, cluster or user.
+// deleteConfig returns the command that deletes a context, cluster or user.
 func deleteConfig(what string) func(*kubectl, *kubeconfig, []string) error {
 	return func(k *kubectl, c *kubeconfig, args []string) error {
 		switch {
@@ -256,7 +256,7 @@ func unsetProperty(k *kubectl, c *kubeconfig, args []string) error {
 	return k.write(c)
 }
 
-// change sets a property, as contexts.NAME.namespace, or removes it, where the value is "". A name may hold dots.
+// setByPath sets a property such as contexts.NAME.namespace, or removes it if value is "". NAME may contain dots.
 func (c *kubeconfig) change(property, value string, raw bool) error {
 	wrong := fmt.Errorf("unable to parse %s after [] at api.Config", property)
 	kind, rest, _ := strings.Cut(property, ".")
@@ -299,7 +299,8 @@ func (c *kubeconfig) change(property, value string, raw bool) error {
 	return changeField(fields(name), field, value, raw)
 }
 
-// configField reports whether a part of a kubeconfig has a field that can be set.
+// isConfigField reports whether entries of the given kind (clusters, contexts or users) have a settable field of that
+// name.
 func configField(kind, field string) bool {
 	fields := map[string]string{"contexts": "cluster user namespace",
 		"clusters": "server tls-server-name insecure-skip-tls-verify certificate-authority certificate-authority-data " +

@@ -25,7 +25,7 @@ func (k *kubectl) runCordon(verb string, args []string) error {
 	return nil
 }
 
-// cordonOptions checks what cordon, uncordon and drain have in common.
+// cordonOptions validates the arguments shared by cordon, uncordon and drain, and returns the dry-run mode.
 func (k *kubectl) cordonOptions(verb string, args []string) (dryRun, error) {
 	if len(args) == 0 && !k.flags.Changed("selector") {
 		return dryNone, helpf(verb, "USAGE: %s NODE [flags]", verb)
@@ -36,7 +36,7 @@ func (k *kubectl) cordonOptions(verb string, args []string) (dryRun, error) {
 	return k.dryRun()
 }
 
-// nodes reads the nodes that are named, as worker-1 or node/worker-1, or that the selector matches.
+// selectNodes fetches the Nodes named as worker-1 or node/worker-1, or else those that match the selector.
 func (k *kubectl) nodes(names []string) ([]*corev1.Node, error) {
 	var nodes []*corev1.Node
 	if len(names) == 0 {
@@ -73,8 +73,8 @@ func (k *kubectl) nodes(names []string) ([]*corev1.Node, error) {
 	return nodes, nil
 }
 
-// cordon makes nodes unschedulable, or schedulable again. What fails is said, and changes neither what is done next nor
-// the exit status.
+// cordon marks nodes unschedulable, or schedulable for uncordon. A failure is printed but affects neither the remaining
+// nodes nor the exit status.
 func (k *kubectl) cordon(verb string, nodes []*corev1.Node, dry dryRun) {
 	wanted, patch := true, `{"spec":{"unschedulable":true}}`
 	if verb == "uncordon" {

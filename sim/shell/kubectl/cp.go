@@ -10,10 +10,10 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models kubectl cp (pkg/cmd/cp, v0.36). It starts tar in the container through the API, as the real one does; the
-// files then move without delay. Leaves out: --retries, owners, links.
+// Models kubectl cp (pkg/cmd/cp, v0.36). Like the real command, it starts tar in the container through the API; the
+// files are then copied instantly. Leaves out: --retries, owners, links.
 
-// fileSpec is [[NAMESPACE/]POD:]PATH.
+// fileSpec is a parsed kubectl cp argument of the form [[NAMESPACE/]POD:]PATH.
 type fileSpec struct{ namespace, pod, path string }
 
 func parseFileSpec(arg string) (fileSpec, error) {
@@ -54,7 +54,7 @@ func runCp(k *kubectl, args []string) error {
 	return errors.New("one of src or dest must be a remote file specification")
 }
 
-// startTar starts tar in a container, and returns what it sees there.
+// startTar runs tar in a container through the API, and returns the container's environment.
 func (k *kubectl) startTar(at fileSpec) (*program.Environment, error) {
 	if at.namespace != "" {
 		k.namespace = at.namespace
@@ -107,7 +107,8 @@ func (k *kubectl) copyToPod(from string, to fileSpec) error {
 	return nil
 }
 
-// copyFromPod writes tar's complaints to standard output, and succeeds if tar finds nothing, as the real one does.
+// copyFromPod copies files out of a pod. Like the real kubectl, it prints tar's errors to standard output and succeeds
+// even if the source does not exist.
 func (k *kubectl) copyFromPod(from fileSpec, to string) error {
 	there, err := k.startTar(from)
 	if err != nil {
@@ -137,7 +138,7 @@ func (k *kubectl) copyFromPod(from fileSpec, to string) error {
 	return nil
 }
 
-// copyTree copies a file, or a directory with all that is in it. Errors: hardware.ErrNoSpace.
+// copyTree copies a file or a directory tree. It returns hardware.ErrNoSpace if the disk is full.
 func copyTree(source *program.Environment, from string, target *program.Environment, to string) error {
 	in, out := source.Machine.Disk(), target.Machine.Disk()
 	if content, err := in.Read(source.Path(from)); err == nil {

@@ -13,8 +13,7 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl create (pkg/cmd/create/create.go, v0.36): from files here; what it makes from flags is in files of
-// its own. Leaves out: --edit.
+// Models kubectl create (pkg/cmd/create/create.go, v0.36): creating objects from files. Leaves out: --edit.
 
 func runCreate(k *kubectl, args []string) error {
 	switch {
@@ -47,7 +46,7 @@ func runCreate(k *kubectl, args []string) error {
 	})
 }
 
-// createObject sends an object, unless it is a dry run of the client alone.
+// createObject creates an object through the API. In a client dry run it returns the object without sending it.
 func (k *kubectl) createObject(res *api.Resource, obj api.Object, dry dryRun) (api.Object, error) {
 	k.record(obj)
 	if dry == dryClient {
@@ -61,13 +60,13 @@ func (k *kubectl) createObject(res *api.Resource, obj api.Object, dry dryRun) (a
 	return resp.Object, nil
 }
 
-// making is a subcommand of create that makes an object from a name and flags.
+// generator is a subcommand of create that builds an object from a name and flags.
 type making struct {
 	make   func(k *kubectl, name string, command []string) (api.Object, error)
-	failed string // before the server's error; "": it stands alone
+	failed string // text to put before the server's error message; may be empty
 }
 
-// makings are those subcommands, by their names.
+// generators returns the generator subcommands of create by name.
 func makings() map[string]making {
 	all := map[string]making{
 		"clusterrole":            {newClusterRole, ""},
@@ -120,7 +119,7 @@ func (m making) run(k *kubectl, args []string) error {
 	return k.make(obj, m.failed, dry)
 }
 
-// make creates an object and says so.
+// createAndPrint creates an object and prints the result.
 func (k *kubectl) make(obj api.Object, failed string, dry dryRun) error {
 	res := api.ResourceOf(obj)
 	if res.Namespaced && (dry != dryClient || k.flags.Changed("namespace")) {
@@ -146,7 +145,7 @@ func required(k *kubectl, flag string) error {
 	return fmt.Errorf("required flag(s) %q not set", flag)
 }
 
-// postRaw posts a file to a path and prints the answer (pkg/rawhttp).
+// postRaw implements create --raw, which posts a file to a path and prints the response (pkg/rawhttp).
 func (k *kubectl) postRaw(path string) error {
 	files, err := k.files()
 	switch {

@@ -15,8 +15,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl create configmap, secret, serviceaccount, quota (pkg/cmd/create, v0.36). Leaves out: whether a
-// certificate fits its key.
+// Models kubectl create configmap, secret, serviceaccount, quota (pkg/cmd/create, v0.36). Leaves out: checking that a
+// certificate matches its key.
 
 func newServiceAccount(*kubectl, string, []string) (api.Object, error) {
 	return &corev1.ServiceAccount{}, nil
@@ -110,7 +110,7 @@ func newRegistrySecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 		return nil, errors.New("either --from-file or the combination of --docker-username, --docker-password and " +
 			"--docker-server is required")
 	}
-	entry := struct { // in the order of kubectl's DockerConfigEntry
+	entry := struct { // the field order follows kubectl's DockerConfigEntry
 		Username string `json:"username,omitempty"`
 		Password string `json:"password,omitempty"`
 		Email    string `json:"email,omitempty"`
@@ -121,11 +121,11 @@ func newRegistrySecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 		Data: map[string][]byte{corev1.DockerConfigJsonKey: text}}, err
 }
 
-// eachKey calls add with every key of --from-file, --from-literal and --from-env-file.
+// eachKey calls add for every key and value from --from-file, --from-literal and --from-env-file.
 func (k *kubectl) eachKey(add func(key string, value []byte) error) error {
-	files, _ := k.flags.GetStringSlice("from-file")        // cannot fail: the subcommand has the flag
-	literals, _ := k.flags.GetStringArray("from-literal")  // cannot fail
-	envFiles, _ := k.flags.GetStringSlice("from-env-file") // cannot fail
+	files, _ := k.flags.GetStringSlice("from-file")        // cannot fail: the command defines this flag
+	literals, _ := k.flags.GetStringArray("from-literal")  // cannot fail: the command defines this flag
+	envFiles, _ := k.flags.GetStringSlice("from-env-file") // cannot fail: the command defines this flag
 	if len(envFiles) > 0 && len(files)+len(literals) > 0 {
 		return errors.New("from-env-file cannot be combined with from-file or from-literal")
 	}
@@ -151,7 +151,7 @@ func (k *kubectl) eachKey(add func(key string, value []byte) error) error {
 	return nil
 }
 
-// fromFile adds a file, as FILE or KEY=FILE, or the files of a directory.
+// addFromFile adds one file, given as FILE or KEY=FILE, or all files in a directory.
 func (k *kubectl) fromFile(source string, add func(string, []byte) error) error {
 	key, file, named := strings.Cut(source, "=")
 	switch {
@@ -171,7 +171,7 @@ func (k *kubectl) fromFile(source string, add func(string, []byte) error) error 
 		}
 		for _, name := range disk.Entries(at) {
 			data, err := disk.ReadFile(path.Join(at, name))
-			if err != nil { // a directory
+			if err != nil { // skip subdirectories
 				continue
 			}
 			if err := add(name, data); err != nil {
@@ -187,7 +187,7 @@ func (k *kubectl) fromFile(source string, add func(string, []byte) error) error 
 	return add(key, data)
 }
 
-// fromEnvFile adds the lines KEY=VALUE of a file; KEY alone has its value from the environment.
+// addFromEnvFile adds the KEY=VALUE lines of a file. A bare KEY takes its value from the environment.
 func (k *kubectl) fromEnvFile(file string, add func(string, []byte) error) error {
 	data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(file))
 	if err != nil {

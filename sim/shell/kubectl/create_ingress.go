@@ -15,12 +15,12 @@ import (
 
 // Models kubectl create ingress (pkg/cmd/create/create_ingress.go, v0.36).
 
-// ingressRule is HOST/PATH=SERVICE:PORT[,tls[=SECRET]].
+// ingressRulePattern matches a --rule value: HOST/PATH=SERVICE:PORT[,tls[=SECRET]].
 const ingressRule = `^[\w*\-.]*/.*=[\w\-]+:[\w\-]+(,tls=?[\w\-]*)?`
 
 func newIngress(k *kubectl, _ string, _ []string) (api.Object, error) {
-	rules, _ := k.flags.GetStringArray("rule")       // cannot fail: the subcommand has the flag
-	notes, _ := k.flags.GetStringArray("annotation") // cannot fail
+	rules, _ := k.flags.GetStringArray("rule")       // cannot fail: the command defines this flag
+	notes, _ := k.flags.GetStringArray("annotation") // cannot fail: the command defines this flag
 	backend := k.text("default-backend")
 	if backend == "" && len(rules) == 0 {
 		return nil, errors.New("not enough information provided: every ingress has to either specify a default-backend " +
@@ -57,7 +57,8 @@ func newIngress(k *kubectl, _ string, _ []string) (api.Object, error) {
 	return ingress, nil
 }
 
-// addIngressRule adds a path to the rule of its host, and the host to the certificates of its secret, once.
+// addIngressRule adds a path to the rule for its host and, for TLS, adds the host to its secret's entry unless it is
+// already listed.
 func addIngressRule(spec *networkingv1.IngressSpec, rule string) {
 	route, tls, secured := strings.Cut(rule, ",")
 	host, rest, _ := strings.Cut(route, "/")
@@ -90,7 +91,7 @@ func addIngressRule(spec *networkingv1.IngressSpec, rule string) {
 	}
 }
 
-// ingressBackend reads SERVICE:PORT, where the port is a number or a name.
+// ingressBackend parses SERVICE:PORT, where the port is a number or a name.
 func ingressBackend(text string) networkingv1.IngressBackend {
 	name, port, _ := strings.Cut(text, ":")
 	service := &networkingv1.IngressServiceBackend{Name: name}

@@ -13,8 +13,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl create role, clusterrole, rolebinding, clusterrolebinding (pkg/cmd/create, v0.36). Leaves out:
-// impersonating users and groups, which are no resources that the server has.
+// Models kubectl create role, clusterrole, rolebinding, clusterrolebinding (pkg/cmd/create, v0.36). Leaves out: rules
+// for impersonating users and groups, which are not resources on the server.
 
 func newRole(k *kubectl, _ string, _ []string) (api.Object, error) {
 	rules, err := k.policyRules()
@@ -36,14 +36,14 @@ func newClusterRole(k *kubectl, _ string, _ []string) (api.Object, error) {
 		ClusterRoleSelectors: []metav1.LabelSelector{{MatchLabels: chosen}}}}, err
 }
 
-// policyRules makes a rule for each API group that --resource names.
+// policyRules builds one RBAC rule for each API group named by --resource.
 func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
-	verbs, _ := k.flags.GetStringSlice("verb")          // cannot fail: the subcommand has the flag
-	resources, _ := k.flags.GetStringSlice("resource")  // cannot fail
-	names, _ := k.flags.GetStringArray("resource-name") // cannot fail
+	verbs, _ := k.flags.GetStringSlice("verb")          // cannot fail: the command defines this flag
+	resources, _ := k.flags.GetStringSlice("resource")  // cannot fail: the command defines this flag
+	names, _ := k.flags.GetStringArray("resource-name") // cannot fail: the command defines this flag
 	var urls []string
 	if k.flags.Lookup("non-resource-url") != nil {
-		urls, _ = k.flags.GetStringSlice("non-resource-url") // cannot fail
+		urls, _ = k.flags.GetStringSlice("non-resource-url") // cannot fail: the flag was just looked up
 	}
 	switch {
 	case len(verbs) == 0:
@@ -99,7 +99,7 @@ func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
 	return rules, nil
 }
 
-// resourceOfRule is resourceOf, whose error does not say in which group it has looked.
+// resourceOfRule is like resourceOf, but its error also names the API group that was searched.
 func (k *kubectl) resourceOfRule(word string) (*api.Resource, error) {
 	res, err := k.resourceOf(word)
 	plain, group, _ := strings.Cut(strings.ToLower(word), ".")
@@ -109,7 +109,8 @@ func (k *kubectl) resourceOfRule(word string) (*api.Resource, error) {
 	return res, err
 }
 
-// checkSpecialVerbs refuses verbs that only some resources know (create_role.go specialVerbs).
+// checkSpecialVerbs rejects verbs such as bind or impersonate on resources that do not support them (specialVerbs in
+// create_role.go).
 func checkSpecialVerbs(verbs []string, res *api.Resource) error {
 	roles := []*api.Resource{api.Roles, api.ClusterRoles}
 	for _, verb := range verbs {
@@ -145,16 +146,16 @@ func newClusterRoleBinding(k *kubectl, _ string, _ []string) (api.Object, error)
 		Kind: "ClusterRole", Name: k.text("clusterrole")}}, err
 }
 
-// subjects are who gets a role.
+// subjects returns the binding subjects given by --user, --group and --serviceaccount.
 func (k *kubectl) subjects() ([]rbacv1.Subject, error) {
 	var subjects []rbacv1.Subject
 	for _, kind := range [...]string{rbacv1.UserKind, rbacv1.GroupKind} {
-		names, _ := k.flags.GetStringArray(strings.ToLower(kind)) // cannot fail: the subcommand has the flag
+		names, _ := k.flags.GetStringArray(strings.ToLower(kind)) // cannot fail: the command defines this flag
 		for _, name := range names {
 			subjects = append(subjects, rbacv1.Subject{Kind: kind, APIGroup: rbacv1.GroupName, Name: name})
 		}
 	}
-	accounts, _ := k.flags.GetStringArray("serviceaccount") // cannot fail
+	accounts, _ := k.flags.GetStringArray("serviceaccount") // cannot fail: the command defines this flag
 	for _, account := range accounts {
 		namespace, name, ok := strings.Cut(account, ":")
 		if !ok || namespace == "" || name == "" || strings.Contains(name, ":") {

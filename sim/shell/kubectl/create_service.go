@@ -16,7 +16,7 @@ import (
 // Models kubectl create service (pkg/cmd/create/create_service.go, v0.36).
 
 func (k *kubectl) newService(name string, kind corev1.ServiceType) (api.Object, error) {
-	pairs, _ := k.flags.GetStringSlice("tcp") // cannot fail: the subcommand has the flag
+	pairs, _ := k.flags.GetStringSlice("tcp") // cannot fail: the command defines this flag
 	s := &corev1.Service{}
 	s.Labels = map[string]string{"app": name}
 	s.Spec.Type, s.Spec.Selector = kind, map[string]string{"app": name}
@@ -25,7 +25,7 @@ func (k *kubectl) newService(name string, kind corev1.ServiceType) (api.Object, 
 	case corev1.ServiceTypeClusterIP:
 		s.Spec.ClusterIP = k.text("clusterip")
 	case corev1.ServiceTypeNodePort:
-		nodePort, _ = k.flags.GetInt("node-port") // cannot fail
+		nodePort, _ = k.flags.GetInt("node-port") // cannot fail: the command defines this flag
 	case corev1.ServiceTypeExternalName:
 		if err := required(k, "external-name"); err != nil {
 			return nil, err
@@ -49,7 +49,7 @@ func (k *kubectl) newService(name string, kind corev1.ServiceType) (api.Object, 
 	return s, nil
 }
 
-// parsePorts reads PORT or PORT:TARGET.
+// parsePorts parses PORT or PORT:TARGET.
 func parsePorts(text string) (int32, intstr.IntOrString, error) {
 	first, second, both := strings.Cut(text, ":")
 	port, err := strconv.ParseUint(first, 10, 16)

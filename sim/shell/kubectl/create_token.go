@@ -12,14 +12,14 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl create token (pkg/cmd/create/create_token.go, v0.36), as a terminal shows it.
+// Models kubectl create token (pkg/cmd/create/create_token.go, v0.36), with the output that it produces on a terminal.
 
 func runCreateToken(k *kubectl, args []string) error {
 	if len(args) != 1 {
 		return helpf(k.verb, "exactly one NAME is required, got %d", len(args))
 	}
-	duration, _ := k.flags.GetDuration("duration")     // cannot fail: the subcommand has the flag
-	audiences, _ := k.flags.GetStringArray("audience") // cannot fail
+	duration, _ := k.flags.GetDuration("duration")     // cannot fail: the command defines this flag
+	audiences, _ := k.flags.GetStringArray("audience") // cannot fail: the command defines this flag
 	if err := k.checkToken(duration, audiences); err != nil {
 		return err
 	}

@@ -28,9 +28,9 @@ func newDeployment(k *kubectl, name string, command []string) (api.Object, error
 	if err := required(k, "image"); err != nil {
 		return nil, err
 	}
-	images, _ := k.flags.GetStringSlice("image") // cannot fail: the subcommand has the flag
-	replicas, _ := k.flags.GetInt32("replicas")  // cannot fail
-	port, _ := k.flags.GetInt32("port")          // cannot fail
+	images, _ := k.flags.GetStringSlice("image") // cannot fail: the command defines this flag
+	replicas, _ := k.flags.GetInt32("replicas")  // cannot fail: the command defines this flag
+	port, _ := k.flags.GetInt32("port")          // cannot fail: the command defines this flag
 	if len(images) > 1 && len(command) > 0 {
 		return nil, errors.New("cannot specify multiple --image options and command")
 	}
@@ -49,7 +49,8 @@ func newDeployment(k *kubectl, name string, command []string) (api.Object, error
 	return d, nil
 }
 
-// containerName makes one from an image's name; where that is not a valid one, with a random end.
+// containerName derives a container name from an image name. If invalid characters must be replaced, it appends a
+// random suffix.
 func (k *kubectl) containerName(image string) string {
 	name := image[strings.LastIndexByte(image, '/')+1:]
 	name, _, _ = strings.Cut(name, ":")
@@ -57,7 +58,7 @@ func (k *kubectl) containerName(image string) string {
 	if !strings.ContainsAny(name, "_.") {
 		return name
 	}
-	const letters = "bcdfghjklmnpqrstvwxz2456789" // apimachinery pkg/util/rand
+	const letters = "bcdfghjklmnpqrstvwxz2456789" // the alphabet of apimachinery's pkg/util/rand
 	random := k.proc.Kernel().Rand("kubectl")
 	name = strings.NewReplacer("_", "-", ".", "-").Replace(name) + "-"
 	for range 5 {
@@ -86,7 +87,7 @@ func podSpecFor(name, image string, command []string, restart corev1.RestartPoli
 		Containers: []corev1.Container{{Name: name, Image: image, Command: command}}}
 }
 
-// jobFrom makes the Job that a CronJob would make now.
+// jobFrom builds a Job from the template of the named CronJob.
 func (k *kubectl) jobFrom(from string) (api.Object, error) {
 	found, err := k.readAll([]string{from}, false)
 	switch {
@@ -154,7 +155,7 @@ func newBudget(k *kubectl, _ string, _ []string) (api.Object, error) {
 }
 
 func newPriorityClass(k *kubectl, _ string, _ []string) (api.Object, error) {
-	value, _ := k.flags.GetInt32("value") // cannot fail: the subcommand has the flag
+	value, _ := k.flags.GetInt32("value") // cannot fail: the command defines this flag
 	policy := corev1.PreemptionPolicy(k.text("preemption-policy"))
 	return &schedulingv1.PriorityClass{Value: value, GlobalDefault: k.is("global-default"),
 		Description: k.text("description"), PreemptionPolicy: &policy}, nil

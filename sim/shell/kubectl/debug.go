@@ -18,13 +18,13 @@ import (
 )
 
 // Models kubectl debug (pkg/cmd/debug, v0.36): an ephemeral container, a copy of a pod, or a pod on a node, with the
-// profiles. Leaves out: --custom, --filename.
+// debugging profiles. Leaves out: --custom, --filename.
 
-// debugging is a kubectl debug.
+// debugger is the state of one kubectl debug.
 type debugging struct {
 	*kubectl
 	command []string
-	images  map[string]string // --set-image
+	images  map[string]string // the value of --set-image
 	profile string
 }
 
@@ -39,7 +39,7 @@ func runDebug(k *kubectl, args []string) error {
 	if k.minor() < 36 && !k.flags.Changed("profile") {
 		d.profile = "legacy"
 	}
-	d.images, _ = k.flags.GetStringToString("set-image") // cannot fail: the verb has the flag
+	d.images, _ = k.flags.GetStringToString("set-image") // cannot fail: the command defines this flag
 	if err := d.check(args); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (d *debugging) check(names []string) error {
 	return nil
 }
 
-// debug starts the debugging container for one object, and attaches to it.
+// debug starts the debug container for one pod or node, and attaches to it if requested.
 func (d *debugging) debug(name string) error {
 	obj, err := d.objectNamed(name)
 	if err != nil {
@@ -122,9 +122,9 @@ func (d *debugging) debug(name string) error {
 	return d.attached(pod, container, "true")
 }
 
-// suffix is five characters for a name.
+// randomSuffix returns five random characters for a generated name.
 func (d *debugging) suffix() string {
-	const alphabet = "bcdfghjklmnpqrstvwxz2456789" // apimachinery pkg/util/rand
+	const alphabet = "bcdfghjklmnpqrstvwxz2456789" // the alphabet of apimachinery's pkg/util/rand
 	random, letters := d.proc.Kernel().Rand("kubectl"), make([]byte, 5)
 	for i := range letters {
 		letters[i] = alphabet[random.IntN(len(alphabet))]
@@ -132,7 +132,7 @@ func (d *debugging) suffix() string {
 	return string(letters)
 }
 
-// name is that of a new debugging container in a pod.
+// debugContainerName returns the name of a new debug container: the value of --container, or a generated one.
 func (d *debugging) name() string {
 	name := d.text("container")
 	if name == "" {
@@ -142,7 +142,7 @@ func (d *debugging) name() string {
 	return name
 }
 
-// fill sets what the flags and the profile say of the debugging container.
+// configureContainer applies the flags and the profile to the debug container.
 func (d *debugging) fill(c *corev1.Container, onNode bool) {
 	c.Image = cmp.Or(d.text("image"), c.Image)
 	c.Stdin = d.is("stdin")
@@ -153,7 +153,7 @@ func (d *debugging) fill(c *corev1.Container, onNode bool) {
 	} else if len(d.command) > 0 {
 		c.Command, c.Args = d.command, nil
 	}
-	if env, _ := d.flags.GetStringToString("env"); len(env) > 0 { // cannot fail: the verb has the flag
+	if env, _ := d.flags.GetStringToString("env"); len(env) > 0 { // cannot fail: the command defines this flag
 		c.Env = nil
 		for _, name := range slices.Sorted(maps.Keys(env)) {
 			c.Env = append(c.Env, corev1.EnvVar{Name: name, Value: env[name]})
@@ -180,7 +180,7 @@ func (d *debugging) fill(c *corev1.Container, onNode bool) {
 	}
 }
 
-// inPod adds an ephemeral container to a pod, and returns its name.
+// addEphemeralContainer adds an ephemeral debug container to a pod and returns its name.
 func (d *debugging) inPod(pod *corev1.Pod) (string, error) {
 	c := corev1.Container{Name: d.name()}
 	d.fill(&c, false)
@@ -191,7 +191,7 @@ func (d *debugging) inPod(pod *corev1.Pod) (string, error) {
 	for _, other := range append(slices.Clone(pod.Spec.EphemeralContainers), added) {
 		order = append(order, object{"name": other.Name})
 	}
-	patch, _ := json.Marshal(object{"spec": object{"ephemeralContainers": []any{added}, // cannot fail: plain data
+	patch, _ := json.Marshal(object{"spec": object{"ephemeralContainers": []any{added}, // cannot fail: the value is plain data
 		"$setElementOrder/ephemeralContainers": order}})
 	_, err := d.do(&api.Request{Verb: api.Patch, Resource: api.Pods, Subresource: "ephemeralcontainers",
 		Namespace: pod.Namespace, Name: pod.Name, Patch: patch, PatchType: types.StrategicMergePatchType})
@@ -202,7 +202,7 @@ func (d *debugging) inPod(pod *corev1.Pod) (string, error) {
 	return c.Name, err
 }
 
-// inCopy creates a copy of a pod, and returns it with the name of its debugging container; "": it has none.
+// createPodCopy creates a copy of a pod. It returns the copy and the name of its debug container, or "" if it has none.
 func (d *debugging) inCopy(original *corev1.Pod) (pod *corev1.Pod, name string, err error) {
 	pod = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: d.text("copy-to"), Namespace: original.Namespace,
 		Annotations: original.Annotations}, Spec: *original.Spec.DeepCopy()}
@@ -225,7 +225,7 @@ func (d *debugging) inCopy(original *corev1.Pod) (pod *corev1.Pod, name string, 
 		at, spec.Containers = len(spec.Containers), append(spec.Containers, corev1.Container{Name: d.name()})
 	case len(d.images) == 0:
 		return nil, "", errors.New("you must specify image when creating new container")
-	default: // only images change, and the profile does not apply
+	default: // with only --set-image, the profile does not apply
 		pod.Labels = original.Labels
 	}
 	if at >= 0 {
@@ -240,7 +240,8 @@ func (d *debugging) inCopy(original *corev1.Pod) (pod *corev1.Pod, name string, 
 	return pod, name, err
 }
 
-// strip removes from a copy what the profile does not keep.
+// stripCopy removes the labels, annotations, probes and init containers that the profile and the --keep-* flags do not
+// keep.
 func (d *debugging) strip(pod, original *corev1.Pod) {
 	if d.profile == "legacy" {
 		return
@@ -256,7 +257,7 @@ func (d *debugging) strip(pod, original *corev1.Pod) {
 	}
 	for i := range pod.Spec.Containers {
 		c := &pod.Spec.Containers[i]
-		for flag, probe := range map[string]**corev1.Probe{"keep-liveness": &c.LivenessProbe, // any order: one each
+		for flag, probe := range map[string]**corev1.Probe{"keep-liveness": &c.LivenessProbe, // any order: each probe is cleared independently
 			"keep-readiness": &c.ReadinessProbe, "keep-startup": &c.StartupProbe} {
 			if !d.is(flag) {
 				*probe = nil
@@ -266,7 +267,8 @@ func (d *debugging) strip(pod, original *corev1.Pod) {
 	pod.Spec.ShareProcessNamespace = cmp.Or(pod.Spec.ShareProcessNamespace, ptr.To(true))
 }
 
-// onNode creates a pod that sees a node's files below /host, and returns it with the name of its container.
+// createNodeDebugPod creates a pod on a node, with the node's files mounted at /host. It returns the pod and its
+// container's name.
 func (d *debugging) onNode(node *corev1.Node) (*corev1.Pod, string, error) {
 	c := corev1.Container{Name: cmp.Or(d.text("container"), "debugger")}
 	d.fill(&c, true)

@@ -11,14 +11,14 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl delete (pkg/cmd/delete/delete.go, v0.36): all objects are deleted first, then it waits for them.
-// Leaves out: --raw, --interactive.
+// Models kubectl delete (pkg/cmd/delete/delete.go, v0.36): it first deletes all objects and then waits until they are
+// gone. Leaves out: --raw, --interactive.
 
-// deleter is one execution of delete.
+// deleter is the state of one kubectl delete.
 type deleter struct {
 	*kubectl
 	dry    dryRun
-	grace  int64 // seconds; negative: the objects' own
+	grace  int64 // the grace period in seconds; negative means each object's default
 	policy metav1.DeletionPropagation
 }
 
@@ -71,9 +71,9 @@ func runDelete(k *kubectl, args []string) error {
 	return d.await(gone)
 }
 
-// readGrace reads --grace-period, --now and --force: without force, 0 means 1.
+// readGrace sets the grace period from --grace-period, --now and --force. Without --force, 0 is raised to 1.
 func (d *deleter) readGrace() error {
-	grace, _ := d.flags.GetInt("grace-period") // cannot fail: the verb has the flag
+	grace, _ := d.flags.GetInt("grace-period") // cannot fail: the command defines this flag
 	d.grace = int64(grace)
 	if d.is("now") {
 		if d.grace != -1 {
@@ -107,7 +107,7 @@ func (d *deleter) validate() error {
 	return nil
 }
 
-// warnOfScope says that a namespace was named for what is in none.
+// warnIfClusterScoped prints a warning if a namespace was given for cluster-scoped objects.
 func (d *deleter) warnOfScope(found []*info) {
 	wide := func(at *info) bool { return !at.resource.Namespaced }
 	if d.flags.Changed("namespace") && !d.is("all-namespaces") && slices.ContainsFunc(found, wide) {
@@ -123,7 +123,7 @@ func (d *deleter) warn(text string) {
 	d.Failf(0, "%s%s", prefix, text)
 }
 
-// propagation reads --cascade, which was yes or no up to v1.19.
+// propagationPolicy parses --cascade, which was a boolean up to v1.19.
 func (k *kubectl) propagation() (metav1.DeletionPropagation, error) {
 	switch value := k.text("cascade"); value {
 	case "background", "true":
@@ -137,7 +137,7 @@ func (k *kubectl) propagation() (metav1.DeletionPropagation, error) {
 	}
 }
 
-// delete asks an object to go, and remembers which one it was.
+// delete sends the delete request and records the returned object, whose UID is needed for waiting.
 func (d *deleter) delete(at *info) error {
 	if d.dry == dryClient {
 		d.sayDeleted(at)
@@ -177,9 +177,10 @@ func (d *deleter) sayDeleted(at *info) {
 	d.Printf("%s %q %s%s\n", typeName(at.resource), at.name, done, d.dry.after())
 }
 
-// await waits until the objects are gone, or others by their names are there; all share one time-out.
+// waitForAll waits until each object is gone or has been replaced by another of the same name. All objects share one
+// timeout.
 func (d *deleter) await(gone []*info) error {
-	within, _ := d.flags.GetDuration("timeout") // cannot fail: the verb has the flag
+	within, _ := d.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if within <= 0 {
 		within = aWeek
 	}

@@ -14,7 +14,7 @@ import (
 
 // Models kubectl describe (pkg/cmd/describe/describe.go, v0.36).
 
-// lookup is how describers read: as kubectl does, one request after the other.
+// describeReader implements describe.Reader with sequential API requests, as kubectl sends them.
 type lookup struct{ *kubectl }
 
 // Find implements describe.Reader.
@@ -30,7 +30,7 @@ func (l lookup) Find(res *api.Resource, namespace, name string) (api.Object, err
 func (l lookup) Search(res *api.Resource, namespace string, byLabel labels.Selector,
 	byField fields.Selector) ([]api.Object, error) {
 	if res == api.Events && namespace == "" {
-		namespace = metav1.NamespaceDefault // events of what has no namespace lie there
+		namespace = metav1.NamespaceDefault // events of cluster-scoped objects are stored in the default namespace
 	}
 	resp, err := l.do(&api.Request{Verb: api.List, Resource: res, Namespace: namespace, LabelSelector: byLabel,
 		FieldSelector: byField})
@@ -50,7 +50,7 @@ func runDescribe(k *kubectl, args []string) error {
 	}
 	var found []api.Object
 	var problems []error
-	if err != nil { // of some of the files
+	if err != nil { // some of the files could not be read
 		problems = append(problems, err)
 	}
 	for _, t := range asked {
@@ -77,7 +77,7 @@ func runDescribe(k *kubectl, args []string) error {
 	return utilerrors.NewAggregate(problems)
 }
 
-// describeMatching describes all objects whose names begin like one that does not exist.
+// describeMatching describes all objects whose names start with the target's name, which was not found itself.
 func (k *kubectl) describeMatching(t target, missing error) error {
 	all, err := k.list(t.resource, nil, nil)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl diff (pkg/cmd/diff/diff.go, v0.36): a dry run of apply, and diff -u of the old and the new object.
-// Leaves out: --prune, other programs by KUBECTL_EXTERNAL_DIFF.
+// Models kubectl diff (pkg/cmd/diff/diff.go, v0.36): a dry run of apply, followed by diff -u of the old and new
+// objects. Leaves out: --prune, and other diff programs via KUBECTL_EXTERNAL_DIFF.
 
 func runDiff(k *kubectl, args []string) error {
 	err := showDiff(k, args)
@@ -22,7 +22,7 @@ func runDiff(k *kubectl, args []string) error {
 	if err == nil || errors.As(err, &exit) {
 		return err
 	}
-	return &exitError{2, finalMessage(err)} // 1 means that there are differences
+	return &exitError{2, finalMessage(err)} // errors exit with 2, because 1 means that there are differences
 }
 
 func showDiff(k *kubectl, args []string) error {
@@ -63,7 +63,7 @@ func showDiff(k *kubectl, args []string) error {
 	return k.printDiff(live, merged)
 }
 
-// wouldBe returns an object as it is and as apply would make it; before is nil if there is none.
+// dryRunApply returns an object before and after a dry-run apply. before is nil if the object does not exist.
 func (k *kubectl) wouldBe(d *document) (before, after api.Object, err error) {
 	if err := d.forget(); err != nil {
 		return nil, nil, err
@@ -84,7 +84,7 @@ func (k *kubectl) wouldBe(d *document) (before, after api.Object, err error) {
 	return at.object, after, err
 }
 
-// shownFor returns both states as YAML; the values of Secrets are masked.
+// renderForDiff returns both versions of an object as YAML, with the values of Secrets masked.
 func (k *kubectl) shownFor(before, after api.Object) (was, is string) {
 	now := k.content(after).Object
 	var old map[string]any
@@ -106,7 +106,7 @@ func asYAML(content map[string]any) string {
 	}
 	text, err := yaml.Marshal(content)
 	if err != nil {
-		panic(err) // cannot fail: it was JSON
+		panic(err) // cannot fail: the content was decoded from JSON
 	}
 	return string(text)
 }
@@ -114,7 +114,7 @@ func asYAML(content map[string]any) string {
 func mask(old, now map[string]any) {
 	was, _ := old["data"].(map[string]any)
 	is, _ := now["data"].(map[string]any)
-	for key, value := range is { // any order: each by itself
+	for key, value := range is { // any order: each key is masked independently
 		before, found := was[key]
 		switch {
 		case found && before != value:
@@ -125,14 +125,14 @@ func mask(old, now map[string]any) {
 			is[key] = "***"
 		}
 	}
-	for key := range was { // any order: each by itself
+	for key := range was { // any order: each key is masked independently
 		if _, found := is[key]; !found {
 			was[key] = "***"
 		}
 	}
 }
 
-// printDiff writes what diff -u -N writes of two directories; differences are exit status 1.
+// printDiff prints the differences like diff -u -N on two directories. If there are any, the exit status is 1.
 func (k *kubectl) printDiff(live, merged map[string]string) error {
 	random := k.proc.Kernel().Rand("kubectl")
 	from := fmt.Sprintf("/tmp/LIVE-%d/", 1e9+random.Int64N(3e9))

@@ -11,17 +11,17 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models the visible effects of kubectl's discovery and its cache (client-go discovery/cached, v0.36): a server that
-// was never reached is asked five times which types it has, and each failure is logged. Leaves out: that the cache
-// grows old.
+// Models the visible effects of kubectl's discovery and its cache (client-go discovery/cached, v0.36): discovery
+// against a server that has never been reached is attempted five times, and each failure is logged. Leaves out: cache
+// expiry.
 
 const (
 	discoveryTries = 5
-	// Such failures are logged from v1.26 on, and in this form from v1.31 on.
+	// Discovery failures are logged since v1.26, and as "Unhandled Error" since v1.31.
 	discoveryLogged, discoveryUnhandled = 26, 31
 )
 
-// cacheFile is where kubectl keeps what a server has told it of its types.
+// cacheFile returns the path of the discovery cache file for the current server.
 func (k *kubectl) cacheFile() string {
 	host := k.server
 	if u, err := url.Parse(k.server); err == nil {
@@ -34,7 +34,8 @@ func (k *kubectl) cacheFile() string {
 	return k.Env.Path(dir) + "/discovery/" + strings.ReplaceAll(host, ":", "_") + "/servergroups.json"
 }
 
-// discovered notes whether the server was reached. Only what looks for types asks for them.
+// recordDiscovery simulates discovery after the first request: it writes the cache, or logs the failures if the server
+// refused the connection. Only commands that look up resource types use discovery.
 func (k *kubectl) discovered(err error) {
 	if k.told || !k.mapped {
 		return
@@ -57,7 +58,7 @@ func (k *kubectl) discovered(err error) {
 	}
 }
 
-// groupList is the file that kubectl keeps. The release stands for all types that the server told of.
+// groupList is the content of the discovery cache file. The server's release stands in for the list of its types.
 type groupList struct {
 	Kind       string   `json:"kind"`
 	APIVersion string   `json:"apiVersion"`
@@ -65,13 +66,13 @@ type groupList struct {
 	Groups     []string `json:"groups"`
 }
 
-// keep writes what the server has told. A cache that cannot be written is none.
+// writeDiscoveryCache stores the server's release in the discovery cache. Write errors are ignored.
 func (k *kubectl) keep(release *api.Release) {
 	list := groupList{Kind: "APIGroupList", APIVersion: "v1", Release: release.Version(), Groups: []string{}}
 	_ = k.Env.Machine.Disk().WriteFile(k.cacheFile(), append(encode(list), '\n'))
 }
 
-// remembered is the release of the server when it told of its types; nil: it never did.
+// cachedRelease returns the server release in the discovery cache, or nil if there is no cache.
 func (k *kubectl) remembered() *api.Release {
 	text, err := k.Env.Machine.Disk().ReadFile(k.cacheFile())
 	var list groupList
@@ -85,7 +86,8 @@ func (k *kubectl) remembered() *api.Release {
 	return release
 }
 
-// remember takes the release of the server that has answered.
+// setServerRelease records the release of the responding server, and updates the cache if the minor version has
+// changed.
 func (k *kubectl) remember(release *api.Release) {
 	if before := k.remembered(); before != nil && before.Minor != release.Minor {
 		k.keep(release)

@@ -16,15 +16,15 @@ import (
 	"ksim/sim/shell/kubectl/output"
 )
 
-// Models kubectl api-resources and api-versions (pkg/cmd/apiresources, v0.36). Leaves out: the output as JSON and YAML.
+// Models kubectl api-resources and api-versions (pkg/cmd/apiresources, v0.36). Leaves out: JSON and YAML output.
 
-// served is a resource as the server tells of it.
+// servedResource is a resource as reported by API discovery.
 type served struct {
 	metav1.APIResource
 	gv schema.GroupVersion
 }
 
-// catalog finds out what the server serves.
+// catalog returns the API versions and resources that the server serves.
 func (k *kubectl) catalog() (*discovery.Catalog, error) {
 	if _, err := k.do(&api.Request{Verb: api.Get, Path: "/version"}); err != nil {
 		return nil, err
@@ -46,14 +46,14 @@ func (k *kubectl) catalog() (*discovery.Catalog, error) {
 	return builtin.With(custom, services), err
 }
 
-// remote returns the versions that the server lists and a catalog lacks: those of APIServices.
+// aggregatedServices returns the versions that the server lists but known lacks, which are those served by APIServices.
 func (k *kubectl) remote(known *discovery.Catalog) (services []discovery.Service, err error) {
 	resp, err := k.do(&api.Request{Verb: api.Get, Path: "/apis"})
 	if err != nil {
 		return nil, err
 	}
 	var list metav1.APIGroupList
-	_ = json.Unmarshal([]byte(resp.Body), &list) // a refusal lists nothing
+	_ = json.Unmarshal([]byte(resp.Body), &list) // an error response yields an empty list
 	for _, group := range list.Groups {
 		for i, v := range group.Versions {
 			gv := schema.GroupVersion{Group: group.Name, Version: v.Version}
@@ -69,7 +69,7 @@ func (k *kubectl) remote(known *discovery.Catalog) (services []discovery.Service
 	return services, nil
 }
 
-// incomplete returns kubectl's error for APIServices that do not answer; nil: all do.
+// incompleteDiscoveryError returns kubectl's error for unavailable APIServices, or nil if all are available.
 func (k *kubectl) incomplete(c *discovery.Catalog) error {
 	const aggregatedFrom = 27
 	var reasons []string
@@ -87,7 +87,7 @@ func (k *kubectl) incomplete(c *discovery.Catalog) error {
 	return usagef("unable to retrieve the complete list of server APIs: %s", strings.Join(reasons, ", "))
 }
 
-// preferredResources lists each resource in its preferred version, by group and name.
+// preferredResources returns each resource in its preferred version, sorted by group and name.
 func preferredResources(c *discovery.Catalog) []served {
 	var all []served
 	for _, v := range c.Versions {
@@ -137,8 +137,8 @@ func runAPIResources(k *kubectl, args []string) error {
 }
 
 func (k *kubectl) wantsResource(s *served) bool {
-	verbs, _ := k.flags.GetStringSlice("verbs")           // cannot fail: the verb has the flag
-	categories, _ := k.flags.GetStringSlice("categories") // cannot fail
+	verbs, _ := k.flags.GetStringSlice("verbs")           // cannot fail: the command defines this flag
+	categories, _ := k.flags.GetStringSlice("categories") // cannot fail: the command defines this flag
 	lacks := func(wanted, have []string) bool {
 		return slices.ContainsFunc(wanted, func(w string) bool { return !slices.Contains(have, w) })
 	}

@@ -1,7 +1,7 @@
-// Package kubectl is the program of that name, as a process of the machine on which it is typed.
+// Package kubectl implements the kubectl command as a process of the machine on which it is run.
 //
-// It models the real one's verbs, flags, requests, messages, waits and exit statuses; each file says from which source.
-// What always holds: it knows its kubeconfig and what the API answers, nothing else.
+// It models the real program's commands, flags, requests, messages, delays and exit statuses; each file names its
+// upstream source. kubectl knows only its kubeconfig and the API server's responses.
 //
-// It is driven by a call from package shell. Start reading at Program, then a verb's file.
+// Start reading at Program, then the file of the command that interests you.
 package kubectl

@@ -16,21 +16,22 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models kubectl drain (pkg/cmd/drain/drain.go, pkg/drain/filters.go, v0.36, and its texts from v1.11 on): cordon all
-// nodes, then for each: list its pods, refuse or warn, evict them all at once. Leaves out: lists in chunks.
+// Models kubectl drain (pkg/cmd/drain/drain.go, pkg/drain/filters.go, v0.36, with the messages of releases since
+// v1.11): it cordons all nodes, and then for each node lists the pods, refuses or warns, and evicts them concurrently.
+// Leaves out: chunked lists.
 
-// drainer is one execution of drain.
+// drainer is the state of one kubectl drain.
 type drainer struct {
 	*kubectl
 	*api.Release
 	dry             dryRun
 	deleteLocalData bool
 	podSelector     labels.Selector
-	grace           *int64        // nil: the pods' own
-	timeout         time.Duration // 0: none
-	skipAfter       time.Duration // 0: never
-	saidOfPods      *string       // evicted or deleted; "" before the first
-	missingFlags    []string      // the flags without which a pod was refused
+	grace           *int64        // the grace period in seconds; nil means each pod's default
+	timeout         time.Duration // the value of --timeout; 0 means none
+	skipAfter       time.Duration // the value of --skip-wait-for-delete-timeout; 0 means never skip
+	saidOfPods      *string       // "evicted" or "deleted", whichever was last printed for a pod; initially ""
+	missingFlags    []string      // the flags whose absence made drain refuse a pod
 }
 
 func runDrain(k *kubectl, args []string) error {
@@ -58,7 +59,7 @@ func runDrain(k *kubectl, args []string) error {
 	return err
 }
 
-// flagAdvice returns the command with the flags that drain has asked for, and says what is lost with them.
+// flagAdvice returns the command with the missing flags added, and explains their consequences.
 func (d *drainer) flagAdvice() program.Advice {
 	var effects []string
 	for _, flag := range d.missingFlags {
@@ -77,20 +78,20 @@ func (d *drainer) flagAdvice() program.Advice {
 	}
 }
 
-// readFlags reads what is to be done with the pods.
+// readFlags reads the flags that control how pods are removed.
 func (d *drainer) readFlags() {
 	d.deleteLocalData = d.is("delete-emptydir-data") || d.is("delete-local-data")
-	grace, _ := d.flags.GetInt("grace-period") // cannot fail: the verb has the flag
+	grace, _ := d.flags.GetInt("grace-period") // cannot fail: the command defines this flag
 	if grace >= 0 && !d.proc.Kernel().Broken("grace period of a drain") {
 		seconds := int64(grace)
 		d.grace = &seconds
 	}
-	d.timeout, _ = d.flags.GetDuration("timeout")             // cannot fail
-	skip, _ := d.flags.GetInt("skip-wait-for-delete-timeout") // cannot fail
+	d.timeout, _ = d.flags.GetDuration("timeout")             // cannot fail: the command defines this flag
+	skip, _ := d.flags.GetInt("skip-wait-for-delete-timeout") // cannot fail: the command defines this flag
 	d.skipAfter = time.Duration(max(skip, 0)) * time.Second
 }
 
-// drain empties the nodes one after the other.
+// drain drains the nodes one at a time.
 func (d *drainer) drain(nodes []*corev1.Node) error {
 	var failed []string
 	var fatal []error
@@ -98,7 +99,7 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 		err := d.empty(node.Name)
 		if err == nil {
 			done := "drained"
-			if d.Minor <= 22 && *d.saidOfPods != "" { // one printer says both, with its last word
+			if d.Minor <= 22 && *d.saidOfPods != "" { // up to v1.22, kubectl reuses the pod printer and so repeats its last operation
 				done = *d.saidOfPods
 			}
 			d.Printf("node/%s %s%s\n", node.Name, done, d.dry.after())
@@ -122,7 +123,7 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 	return utilerrors.NewAggregate(fatal)
 }
 
-// abort leaves the node that failed and those after it (up to v1.22).
+// abort reports the failed node and all remaining ones as pending, as kubectl did up to v1.22.
 func (d *drainer) abort(left []*corev1.Node, err error) error {
 	if d.Minor == 22 {
 		d.Failf(1, "DEPRECATED WARNING: Aborting the drain command in a list of nodes will be deprecated in v1.23.\n"+
@@ -144,7 +145,7 @@ func (d *drainer) pendingNodes(names []string) {
 	}
 }
 
-// empty removes the pods of a node, or none when one of them must not go (deleteOrEvictPodsSimple).
+// drainNode removes the pods of a node. If any pod is refused, it removes none (deleteOrEvictPodsSimple).
 func (d *drainer) empty(node string) error {
 	if d.dry == dryClient && d.Minor < firstDryRunStrategy {
 		return nil
@@ -181,7 +182,7 @@ func (d *drainer) empty(node string) error {
 	return err
 }
 
-// pendingPods says what is still there after an error.
+// printPendingPods lists the pods that remain on a node after an error.
 func (d *drainer) pendingPods(node string, err error) {
 	found, problem := d.podsOf(node)
 	if pods := found.leaving(); len(pods) > 0 {
@@ -195,7 +196,7 @@ func (d *drainer) pendingPods(node string, err error) {
 	}
 }
 
-// podsOf lists the pods of a node with what the filters say of them; an error if one must not go.
+// classifyPods lists the pods of a node with the filters' verdict on each. It returns an error if any pod is refused.
 func (d *drainer) podsOf(node string) (judgements, error) {
 	resp, err := d.do(&api.Request{Verb: api.List, Resource: api.Pods, LabelSelector: d.podSelector,
 		FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node)})

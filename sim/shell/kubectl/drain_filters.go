@@ -10,14 +10,14 @@ import (
 	"ksim/sim/api"
 )
 
-// Models which pods kubectl drain removes (pkg/drain/filters.go, v0.36, and its texts from v1.11 on).
+// Models which pods kubectl drain removes (pkg/drain/filters.go, v0.36, with the messages of releases since v1.11).
 
-// judgement is what becomes of a pod.
+// podVerdict is the drain filters' decision about one pod.
 type judgement struct {
 	pod      *corev1.Pod
-	name     string // as messages have it
+	name     string // the pod's name as shown in messages
 	leaves   bool
-	refusal  string // keeps drain from touching any pod of the node
+	refusal  string // if not empty, the reason that blocks draining the whole node
 	warnings []string
 }
 
@@ -27,7 +27,7 @@ func (j *judgement) warn(text string) { j.warnings = append(j.warnings, text) }
 
 type judgements []judgement
 
-// leaving returns the pods that go.
+// podsToRemove returns the pods that are to be evicted or deleted.
 func (list judgements) leaving() []*corev1.Pod {
 	var pods []*corev1.Pod
 	for _, j := range list {
@@ -51,8 +51,8 @@ func (list judgements) warnings() []string {
 	return list.gather(func(j *judgement) []string { return j.warnings })
 }
 
-// gather puts the pods behind each message: "TEXT: POD, POD". The real order of the messages is that of a Go map, which
-// is none.
+// groupByMessage groups pods by message, formatted as "TEXT: POD, POD". The real kubectl prints the messages in random
+// map order.
 func (list judgements) gather(said func(*judgement) []string) []string {
 	var texts []string
 	pods := map[string][]string{}
@@ -70,7 +70,8 @@ func (list judgements) gather(said func(*judgement) []string) []string {
 	return texts
 }
 
-// judge asks the filters in their order, until one keeps the pod. From v1.14 on only the last one's warning counts.
+// applyFilters runs the drain filters in order until one keeps the pod. Since v1.14, only the last filter's warning is
+// retained.
 func (d *drainer) judge(pod *corev1.Pod) judgement {
 	j := judgement{pod: pod, name: pod.Namespace + "/" + pod.Name, leaves: true}
 	if d.Minor < 14 {
@@ -87,7 +88,7 @@ func (d *drainer) judge(pod *corev1.Pod) judgement {
 		}
 	}
 	if j.refusal != "" {
-		// kubectl names one missing flag for each pod, but the advice needs all of them.
+		// kubectl names only one missing flag per pod, but the advice needs all of them.
 		d.unmanaged(pod, &judgement{})
 	}
 	return j
@@ -99,13 +100,13 @@ func (d *drainer) longDeleted(pod *corev1.Pod, j *judgement) {
 	}
 }
 
-// skips reports whether a pod has been going for so long that nobody should wait for it.
+// shouldSkip reports whether a pod has been terminating for longer than --skip-wait-for-delete-timeout.
 func (d *drainer) skips(pod *corev1.Pod) bool {
 	if d.skipAfter == 0 || pod.DeletionTimestamp == nil {
 		return false
 	}
 	since := d.Env.Machine.Clock().Now().Sub(pod.DeletionTimestamp.Time)
-	return since.Truncate(1e9) > d.skipAfter // whole seconds count
+	return since.Truncate(1e9) > d.skipAfter // kubectl compares whole seconds
 }
 
 func (d *drainer) ofDaemonSet(pod *corev1.Pod, j *judgement) {
@@ -172,7 +173,7 @@ func (d *drainer) unmanaged(pod *corev1.Pod, j *judgement) {
 	d.refuseWithout("--force", j, text, "override")
 }
 
-// refuseWithout refuses a pod because a flag is missing, and remembers the flag for the advice.
+// refuseWithout refuses a pod because a flag is missing, and records the flag for the advice.
 func (d *drainer) refuseWithout(flag string, j *judgement, pods, verb string) {
 	j.refuse(pods + " (use " + flag + " to " + verb + ")")
 	if !slices.Contains(d.missingFlags, flag) {
@@ -180,7 +181,8 @@ func (d *drainer) refuseWithout(flag string, j *judgement, pods, verb string) {
 	}
 }
 
-// old writes a message as kubectl did up to v1.13: capital letters stand elsewhere.
+// adaptCapitalization rewrites a message with the capitalization that kubectl used up to v1.13, if this release is that
+// old.
 func (d *drainer) old(text string) string {
 	if d.Minor >= 14 {
 		return text
@@ -192,7 +194,7 @@ func (d *drainer) old(text string) string {
 	return text
 }
 
-// finished reports whether a pod has ended for good: it can always go.
+// isPodFinished reports whether a pod has succeeded or failed. Such a pod can always be removed.
 func finished(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }

@@ -5,24 +5,25 @@ import (
 	"strconv"
 )
 
-// Models --dry-run (pkg/cmd/util/helpers.go GetDryRunStrategy, v0.36; up to v0.17 it is yes or no).
+// Models --dry-run (pkg/cmd/util/helpers.go GetDryRunStrategy, v0.36; up to v0.17 it is a boolean).
 
-// dryRun says how far a change gets.
+// dryRun is the mode selected by --dry-run.
 type dryRun int
 
 const (
 	dryNone   dryRun = iota
-	dryClient        // nothing is sent that changes anything
-	dryServer        // the server does everything but keep it
+	dryClient        // no mutating request is sent
+	dryServer        // the server processes the request but does not persist the result
 )
 
-// dryUnset is the value of --dry-run without one.
+// dryUnset is the value that --dry-run takes when it is given without one.
 const dryUnset = "unchanged"
 
-// firstDryRunStrategy is the minor release from which --dry-run has values (kubectl v0.17, v0.18).
+// firstDryRunStrategy is the first minor release in which --dry-run takes client, server or none (see kubectl v0.17 and
+// v0.18).
 const firstDryRunStrategy = 18
 
-// dryRun reads the flag.
+// dryRun parses the --dry-run flag.
 func (k *kubectl) dryRun() (dryRun, error) {
 	value := k.text("dry-run")
 	yes, err := strconv.ParseBool(value)
@@ -55,12 +56,12 @@ func (k *kubectl) dryRun() (dryRun, error) {
 	return dryNone, usagef("Invalid dry-run value (%v). Must be \"none\", \"server\", or \"client\".", value)
 }
 
-// warnLog writes a warning as klog does, with the line of helpers.go that it comes from.
+// warnLog logs a warning in klog format, attributed to the given line of helpers.go.
 func (k *kubectl) warnLog(line int, message string) {
 	k.klog("W", fmt.Sprintf("helpers.go:%d", line), message)
 }
 
-// after is what the results of a dry run end with.
+// suffix returns the text that is appended to result messages in this dry-run mode.
 func (d dryRun) after() string {
 	switch d {
 	case dryClient:

@@ -11,8 +11,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl edit (pkg/cmd/edit, pkg/cmd/util/editor/editoptions.go, v0.36) with the editor that $KUBE_EDITOR or
-// $EDITOR names, as sed -i. Leaves out: a second try after an error, edits in JSON, --save-config.
+// Models kubectl edit (pkg/cmd/edit, pkg/cmd/util/editor/editoptions.go, v0.36) with the editor named by $KUBE_EDITOR
+// or $EDITOR, such as sed -i. Leaves out: reopening the editor after an error, editing as JSON, --save-config.
 
 const editHeader = `# Please edit the object below. Lines beginning with a '#' will be ignored,
 # and an empty file will abort the edit. If an error occurs while saving this file will be
@@ -38,7 +38,7 @@ func runEdit(k *kubectl, args []string) error {
 	return k.editObjects(editHeader, shown, func(text string) error { return k.saveEdited(found, text) })
 }
 
-// editObjects has somebody edit what is shown, and saves what came of it.
+// editObjects opens the content in the user's editor and passes the edited text to save.
 func (k *kubectl) editObjects(header string, shown map[string]any, save func(text string) error) error {
 	before, err := yaml.Marshal(shown)
 	if err != nil {
@@ -80,7 +80,7 @@ func withoutComments(text []byte) []byte {
 	return kept
 }
 
-// launchEditor runs the editor with a file, through a shell as kubectl does (pkg/cmd/util/editor/editor.go).
+// launchEditor runs the editor on a file through a shell, as kubectl does (pkg/cmd/util/editor/editor.go).
 func (k *kubectl) launchEditor(file string) error {
 	editor, _ := k.Env.Getenv("KUBE_EDITOR")
 	if editor == "" {

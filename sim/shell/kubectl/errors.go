@@ -14,12 +14,13 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the error messages of kubectl (pkg/cmd/util/helpers.go, v0.36). Leaves out: errors of a kubeconfig's contents.
+// Models the error messages of kubectl (pkg/cmd/util/helpers.go, v0.36). Leaves out: errors about the contents of a
+// kubeconfig.
 
-// errSilent ends kubectl with status 1 after everything has been said (cmdutil.ErrExit).
+// errSilent makes kubectl exit with status 1 without printing anything further (cmdutil.ErrExit).
 var errSilent = errors.New("exit")
 
-// exitError ends kubectl with a status of its own.
+// exitError makes kubectl exit with a specific status and message.
 type exitError struct {
 	status  int
 	message string
@@ -27,15 +28,15 @@ type exitError struct {
 
 func (e *exitError) Error() string { return e.message }
 
-// usagef is an error that is printed after "error: ".
+// usagef returns an error that is printed with the prefix "error: ".
 func usagef(format string, args ...any) error { return fmt.Errorf(format, args...) }
 
-// helpf is an error of the arguments, with where to find help; command: "drain", "create service clusterip".
+// helpf returns a usage error that refers to the help of command, such as "drain" or "create service clusterip".
 func helpf(command, format string, args ...any) error {
 	return fmt.Errorf("%s\nSee 'kubectl %s -h' for help and examples", fmt.Sprintf(format, args...), command)
 }
 
-// unreached is a request without an answer (net/url's Error).
+// connectionError is the error of a request that got no response, like url.Error.
 type unreached struct {
 	server string
 	err    error
@@ -44,7 +45,7 @@ type unreached struct {
 func (e *unreached) Error() string { return e.err.Error() }
 func (e *unreached) Unwrap() error { return e.err }
 
-// report writes an error as kubectl does at its end and returns the exit status (checkErr).
+// reportError prints a fatal error as kubectl does and returns the exit status (checkErr).
 func (k *kubectl) report(err error) int {
 	var exit *exitError
 	switch {
@@ -59,7 +60,7 @@ func (k *kubectl) report(err error) int {
 	return k.Failf(1, "%s", strings.TrimSuffix(finalMessage(err), "\n"))
 }
 
-// finalMessage is what kubectl says of an error that ends it.
+// finalMessage formats a fatal error as kubectl prints it.
 func finalMessage(err error) string {
 	aggregate, several := err.(utilerrors.Aggregate)
 	if several && len(aggregate.Errors()) == 1 {
@@ -81,7 +82,7 @@ func finalMessage(err error) string {
 	return "error: " + err.Error()
 }
 
-// eachMessage gives every error a line (MultipleErrors).
+// multipleErrorsMessage formats each error on its own line (MultipleErrors).
 func eachMessage(list []error) string {
 	var lines []string
 	for _, err := range list {
@@ -90,7 +91,7 @@ func eachMessage(list []error) string {
 	return strings.Join(lines, "\n")
 }
 
-// messageOf is what kubectl says of one error among others (messageForError).
+// messageOf formats one error of an aggregate (messageForError).
 func messageOf(err error) string {
 	if text, known := standardMessage(err); known {
 		return text
@@ -98,7 +99,8 @@ func messageOf(err error) string {
 	return err.Error()
 }
 
-// standardMessage says what the server refused, or that it was not reached (StandardErrorMessage).
+// standardMessage formats API status errors and connection errors (StandardErrorMessage). known is false for any other
+// error.
 func standardMessage(err error) (text string, known bool) {
 	switch err := err.(type) {
 	case *apierrors.StatusError:
@@ -120,7 +122,7 @@ func standardMessage(err error) (text string, known bool) {
 				host), true
 		}
 		text := err.Error()
-		if _, rest, found := strings.Cut(text, "\": "); found { // without the method and URL, as url.Error's Err
+		if _, rest, found := strings.Cut(text, "\": "); found { // drop the method and URL, leaving what url.Error.Err would contain
 			text = rest
 		}
 		return "Unable to connect to the server: " + text, true
@@ -128,7 +130,7 @@ func standardMessage(err error) (text string, known bool) {
 	return "", false
 }
 
-// invalidMessage lists what is wrong with an object.
+// invalidMessage formats an Invalid status with its validation errors.
 func invalidMessage(s *metav1.Status) string {
 	if s.Details == nil {
 		if s.Message == "" {

@@ -21,7 +21,7 @@ import (
 // Models kubectl events (pkg/cmd/events, v0.36).
 
 func runEvents(k *kubectl, _ []string) error {
-	types, _ := k.flags.GetStringSlice("types") // cannot fail: the verb has the flag
+	types, _ := k.flags.GetStringSlice("types") // cannot fail: the command defines this flag
 	for _, t := range types {
 		if !strings.EqualFold(t, corev1.EventTypeNormal) && !strings.EqualFold(t, corev1.EventTypeWarning) {
 			return usagef("valid --types are Normal or Warning")
@@ -73,7 +73,7 @@ func runEvents(k *kubectl, _ []string) error {
 	return nil
 }
 
-// eventsFor selects the events of TYPE/NAME; nil for "".
+// eventsFor returns a field selector for the events of TYPE/NAME, or nil if object is "".
 func (k *kubectl) eventsFor(object string) (fields.Selector, error) {
 	if object == "" {
 		return nil, nil
@@ -142,7 +142,7 @@ func (k *kubectl) eventRow(w io.Writer, e *corev1.Event) {
 		strings.TrimSpace(e.Message))
 }
 
-// watchEvents prints events as they come, those of the last hour first.
+// watchEvents prints the existing events, which cover the last hour, and then new ones as they arrive.
 func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool) error {
 	began := k.proc.Now()
 	events := sim.NewQueue[*api.WatchEvent](k.proc.Kernel())

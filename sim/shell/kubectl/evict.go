@@ -16,24 +16,24 @@ import (
 	"ksim/sim/api"
 )
 
-// Models how kubectl drain removes pods (pkg/drain/drain.go, v0.36, and its texts from v1.11 on): every pod has a
-// goroutine that evicts it, tries again after a refusal, and waits until it is gone.
+// Models how kubectl drain removes pods (pkg/drain/drain.go, v0.36, with the messages of releases since v1.11): each
+// pod has a goroutine that evicts it, retries if the eviction is refused, and waits until the pod is gone.
 
 const (
-	// evictRetry is the pause after a refusal (EvictErrorRetryDelay).
+	// evictRetryDelay is the delay before a refused eviction is retried (EvictErrorRetryDelay).
 	evictRetry = 5 * time.Second
-	// goneInterval is how often a pod is looked at that should go.
+	// podPollInterval is how often drain checks whether a pod is gone.
 	goneInterval = time.Second
 )
 
-// on returns a drainer that works in another process of the same program.
+// withProc returns a copy of the drainer that runs in the simulated goroutine p.
 func (d *drainer) on(p *sim.Proc) *drainer {
 	there, k := *d, *d.kubectl
 	there.kubectl, k.proc = &k, p
 	return &there
 }
 
-// deadline is when --timeout ends.
+// deadline returns the time at which --timeout expires.
 func (d *drainer) deadline() sim.Time {
 	if d.timeout == 0 {
 		return math.MaxInt64
@@ -41,19 +41,19 @@ func (d *drainer) deadline() sim.Time {
 	return d.proc.Now().Add(d.timeout)
 }
 
-// evictPods evicts all pods at once and waits for every one of them.
+// evictPods evicts all pods concurrently and waits for all of them.
 func (d *drainer) evictPods(pods []*corev1.Pod) error {
 	deadline := d.deadline()
 	results := sim.NewQueue[error](d.proc.Kernel())
 	start := func(pod *corev1.Pod) {
 		d.process.Go("evict "+pod.Name, func(p *sim.Proc) { results.Put(d.on(p).evictPod(pod, deadline)) })
 	}
-	start(pods[len(pods)-1]) // Go runs first what was started last
+	start(pods[len(pods)-1]) // Go's scheduler runs the most recently started goroutine first
 	for _, pod := range pods[:len(pods)-1] {
 		start(pod)
 	}
 	within := sim.Forever
-	if d.Minor < 17 { // the goroutines knew nothing of the time-out
+	if d.Minor < 17 { // before v1.17, the timeout was enforced here and not in the goroutines
 		within = deadline.Sub(d.proc.Now())
 	}
 	var problems []error
@@ -72,7 +72,7 @@ func (d *drainer) evictPods(pods []*corev1.Pod) error {
 	return utilerrors.NewAggregate(problems)
 }
 
-// evictPod evicts one pod, as often as it takes, and waits until it is gone.
+// evictPod evicts one pod, retrying as needed, and waits until it is gone.
 func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 	for {
 		d.sayEvicting(pod)
@@ -118,7 +118,7 @@ func (d *drainer) sayEvicting(pod *corev1.Pod) {
 	}
 }
 
-// called is how errors name a pod.
+// podReference formats a pod's name as this release's error messages do.
 func (d *drainer) called(pod *corev1.Pod) string {
 	if d.Minor >= 20 {
 		return fmt.Sprintf("pods/%q -n %q", pod.Name, pod.Namespace)
@@ -142,7 +142,7 @@ func (d *drainer) getPod(pod *corev1.Pod) (*corev1.Pod, error) {
 	return resp.Object.(*corev1.Pod), nil
 }
 
-// awaitEnd waits for an evicted pod.
+// waitForEviction waits until an evicted pod is gone.
 func (d *drainer) awaitEnd(pod *corev1.Pod, deadline sim.Time) error {
 	err := d.awaitGone([]*corev1.Pod{pod}, deadline, "evicted", "eviction failed")
 	switch {
@@ -154,7 +154,7 @@ func (d *drainer) awaitEnd(pod *corev1.Pod, deadline sim.Time) error {
 	return fmt.Errorf("error when waiting for pod %q terminating: %v", pod.Name, err)
 }
 
-// deletePods deletes pods without asking any budget.
+// deletePods deletes pods directly, bypassing PodDisruptionBudgets.
 func (d *drainer) deletePods(pods []*corev1.Pod) error {
 	for _, pod := range pods {
 		_, err := d.do(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name,
@@ -166,7 +166,7 @@ func (d *drainer) deletePods(pods []*corev1.Pod) error {
 	return d.awaitGone(pods, d.deadline(), "deleted", "deletion failed")
 }
 
-// awaitGone looks each second whether pods are gone, or others by their names are there.
+// waitForPodsGone polls every second until each pod is gone or has been replaced by another of the same name.
 func (d *drainer) awaitGone(pods []*corev1.Pod, deadline sim.Time, done, failed string) error {
 	for next := d.proc.Now(); ; {
 		var pending []*corev1.Pod
@@ -197,7 +197,7 @@ func (d *drainer) awaitGone(pods []*corev1.Pod, deadline sim.Time, done, failed 
 			next = next.Add(goneInterval)
 		}
 		switch exact := done == "deleted" || d.Minor >= 32; {
-		case !exact && (d.Minor < 17 || now < deadline): // the time-out is noticed after a look
+		case !exact && (d.Minor < 17 || now < deadline): // these releases notice the timeout only after a poll
 		case !exact:
 			return fmt.Errorf("global timeout reached: %v", d.timeout)
 		case next > deadline:
@@ -208,7 +208,7 @@ func (d *drainer) awaitGone(pods []*corev1.Pod, deadline sim.Time, done, failed 
 	}
 }
 
-// waitedTooLong is how a wait ends that --timeout cuts off.
+// timeoutError returns this release's error for a wait that exceeds --timeout.
 func (d *drainer) waitedTooLong() error {
 	if d.Minor >= 32 {
 		return errors.New("context deadline exceeded")

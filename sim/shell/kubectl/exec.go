@@ -28,7 +28,7 @@ func runExec(k *kubectl, args []string) error {
 	case dash < 0 && k.minor() >= 18 && !k.is("quiet"):
 		again := ""
 		if k.minor() == 18 {
-			again = "kubectl " // v1.18 prints the word twice
+			again = "kubectl " // v1.18 prints "kubectl" twice in this warning
 		}
 		k.Failf(0, "kubectl exec [POD] [COMMAND] is DEPRECATED and will be removed in a future version. Use %skubectl exec "+
 			"[POD] -- [COMMAND] instead.", again)
@@ -59,7 +59,7 @@ func runExec(k *kubectl, args []string) error {
 	return nil
 }
 
-// execTarget returns the pod and the container in which a command is to run.
+// execTarget returns the pod and container in which to run a command.
 func (k *kubectl) execTarget(name string) (*corev1.Pod, string, error) {
 	pods, err := k.podsNamed(name, false)
 	if err != nil {
@@ -73,10 +73,10 @@ func (k *kubectl) execTarget(name string) (*corev1.Pod, string, error) {
 	return pod, container, err
 }
 
-// execute runs a command in a container to its end.
+// execInContainer runs a command in a container and waits for it to finish.
 func (k *kubectl) execute(pod *corev1.Pod, container string, options url.Values) (e containerd.Execution, err error) {
 	text, err := k.containerOf(pod, "exec", container, options)
-	if err != nil && strings.HasPrefix(err.Error(), "Internal error occurred") { // it comes over the stream
+	if err != nil && strings.HasPrefix(err.Error(), "Internal error occurred") { // this error arrives over the exec stream, not as an API status
 		err = errors.New(err.Error())
 	}
 	if err != nil {

@@ -27,7 +27,8 @@ func runExplain(k *kubectl, args []string) error {
 	if _, err := k.do(&api.Request{Verb: api.Get, Path: "/version"}); err != nil {
 		return err
 	}
-	// deployments.apps.spec: as much of it as names a resource, then the path to the field.
+	// In an argument such as deployments.apps.spec, the longest prefix that names a resource is the type, and the rest is
+	// the field path.
 	parts := strings.Split(args[0], ".")
 	var res *api.Resource
 	var err error
@@ -36,7 +37,7 @@ func runExplain(k *kubectl, args []string) error {
 		word := strings.Join(parts[:n], ".")
 		res, err = k.resourceOf(word)
 		if err == nil && n > 1 && !slices.Contains(groupsOf(res), strings.Join(parts[1:n], ".")) {
-			res = nil // a group may be named by its beginning elsewhere, not here
+			res = nil // unlike other commands, explain does not accept a prefix of the group name
 		}
 		path = parts[n:]
 	}
@@ -68,7 +69,7 @@ func runExplain(k *kubectl, args []string) error {
 	return e.Field(object, path)
 }
 
-// groupsOf are the ways to write a resource's group after its name.
+// groupSuffixes returns the ways in which a resource's group can be written after its name.
 func groupsOf(res *api.Resource) []string {
 	return []string{res.GVK.Group, res.GVK.Version + "." + res.GVK.Group}
 }

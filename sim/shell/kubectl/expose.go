@@ -15,7 +15,7 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl expose (pkg/cmd/expose/expose.go, v0.36): a Service for the pods of something that exists.
+// Models kubectl expose (pkg/cmd/expose/expose.go, v0.36): creating a Service for the pods of an existing object.
 
 func runExpose(k *kubectl, args []string) error {
 	dry, err := k.dryRun()
@@ -52,7 +52,7 @@ func runExpose(k *kubectl, args []string) error {
 	return err
 }
 
-// exposed is chosen without --selector, which means something else here.
+// selectObjectsToExpose is like selectObjects but ignores --selector, which for expose is the new Service's selector.
 func (k *kubectl) exposed(args []string) ([]*info, error) {
 	selector := k.text("selector")
 	defer k.flags.Set("selector", selector)
@@ -62,7 +62,7 @@ func (k *kubectl) exposed(args []string) ([]*info, error) {
 	return k.chosen(args, false)
 }
 
-// overridden applies --overrides.
+// applyOverrides patches an object with the value of --overrides.
 func (k *kubectl) overridden(obj api.Object) (api.Object, error) {
 	if k.text("overrides") == "" {
 		return obj, nil
@@ -113,7 +113,7 @@ func (k *kubectl) serviceFor(at *info) (*corev1.Service, error) {
 	return service, nil
 }
 
-// podLabels are what the Service selects by.
+// podLabels returns the selector of the new Service, from --selector or from the exposed object.
 func (k *kubectl) podLabels(at *info) (map[string]string, error) {
 	if text := k.text("selector"); text != "" {
 		return labelsFrom(text)
@@ -142,7 +142,7 @@ func (k *kubectl) podLabels(at *info) (map[string]string, error) {
 	return selector.MatchLabels, nil
 }
 
-// labelsFrom reads KEY=VALUE,KEY=VALUE.
+// parseLabels parses KEY=VALUE,KEY=VALUE.
 func labelsFrom(text string) (map[string]string, error) {
 	found := map[string]string{}
 	for _, pair := range strings.Split(text, ",") {
@@ -158,7 +158,8 @@ func labelsFrom(text string) (map[string]string, error) {
 	return found, nil
 }
 
-// servicePorts are those of --port, else all that the pods or the Service declare, with their protocols.
+// servicePorts returns the ports given by --port, or else all ports that the exposed object declares, with their
+// protocols.
 func (k *kubectl) servicePorts(at *info) ([]corev1.ServicePort, error) {
 	protocols := declaredPorts(at.object)
 	wanted := strings.Split(k.text("port"), ",")
@@ -203,7 +204,7 @@ func (k *kubectl) servicePorts(at *info) ([]corev1.ServicePort, error) {
 	return ports, nil
 }
 
-// declaredPorts are the ports of an object with the protocols that they speak.
+// declaredPorts maps each port that an object declares to its protocols.
 func declaredPorts(obj api.Object) map[int32][]corev1.Protocol {
 	ports := map[int32][]corev1.Protocol{}
 	add := func(port int32, protocol corev1.Protocol) {

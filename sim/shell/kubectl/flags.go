@@ -23,15 +23,15 @@ import (
 )
 
 // Models the flags of kubectl's commands, and which releases have them (cli-runtime
-// pkg/genericclioptions/config_flags.go, component-base logs, v0.36). Leaves out: what they change in a log that nobody
-// sees, certificates, passwords, profiles.
+// pkg/genericclioptions/config_flags.go, component-base logs, v0.36). Leaves out: the effects of the flags for logging,
+// certificates, passwords and profiling.
 
-// flagOfReleases is a flag that not all releases have alike.
+// versionedFlag describes a flag that differs between kubectl releases.
 type flagOfReleases struct {
-	verb, name   string // verb: "" for all
-	kind         string // the type of one that v0.36 has no longer
-	since, until int    // the minor releases that have it; until 0: all later ones
-	deprecated   int    // the first one with the notice
+	verb, name   string // an empty verb means all commands
+	kind         string // the flag's type, if the flag no longer exists in v0.36
+	since, until int    // the range of minor releases that have the flag; until is 0 if it was never removed
+	deprecated   int    // the first minor release that prints the deprecation notice
 	notice       string
 }
 
@@ -56,7 +56,8 @@ var flagsOfReleases = [...]flagOfReleases{
 	{verb: "run", name: "generator", kind: "string", until: 20, deprecated: 18, notice: withoutEffect},
 }
 
-// releasesOf says which releases have a flag; differs is false if all have it alike.
+// findVersionedFlag returns the release information of a flag. differs is false if the flag is the same in all
+// releases.
 func releasesOf(verb, flag string) (of flagOfReleases, differs bool) {
 	for _, of := range flagsOfReleases {
 		if of.name == flag && (of.verb == "" || of.verb == verb) {
@@ -66,8 +67,8 @@ func releasesOf(verb, flag string) (of flagOfReleases, differs bool) {
 	return of, false
 }
 
-// addFlags gives the command its flags, as kubectl's own release has them, and those of all commands. Its own come
-// first: --user means another thing in some.
+// addFlags defines the command's flags and the global flags for this kubectl release. The command's own flags take
+// precedence, because --user has a different meaning in some commands.
 func (k *kubectl) addFlags(root *usage.Command) {
 	flags := k.command.Flags()
 	for _, of := range flagsOfReleases {
@@ -118,16 +119,16 @@ func addFlag(set *pflag.FlagSet, flag usage.Flag) *pflag.Flag {
 	if flag.Bare != "" {
 		added.NoOptDefVal = flag.Bare
 	}
-	if flag.Default != "" && flag.Default[0] != '[' { // a list has no default, or its command knows it
+	if flag.Default != "" && flag.Default[0] != '[' { // list defaults are empty or applied by the command itself
 		if err := added.Value.Set(flag.Default); err != nil {
-			panic(err) // cannot fail: it is kubectl's own
+			panic(err) // cannot fail: the default comes from the real kubectl
 		}
 	}
 	return added
 }
 
-// parse reads the flags, and for --record what the command line comes down to (genericclioptions
-// parseCommandArguments).
+// parseFlags parses the flags and, for --record, reconstructs the command line (parseCommandArguments in
+// genericclioptions).
 func (k *kubectl) parse(args []string) error {
 	given := ""
 	err := k.flags.ParseAll(args, func(flag *pflag.Flag, value string) error {
@@ -140,7 +141,7 @@ func (k *kubectl) parse(args []string) error {
 	return err
 }
 
-// connect finds the server and who asks it: the flags, the kubeconfig, its defaults.
+// connect creates the API client, taking the server and credentials from the flags, the kubeconfig and the defaults.
 func (k *kubectl) connect() error {
 	var err error
 	if k.timeout, err = parseTimeout(k.text("request-timeout")); err != nil {
@@ -174,20 +175,20 @@ func (k *kubectl) connect() error {
 	if at.server == "" {
 		at.server = "http://localhost:8080" // clientcmd's default cluster (client_config.go)
 	}
-	// kubectl sends both a certificate and a token, and API servers look at the certificate first. The kubeconfig that
-	// a cluster starts with does not spell out the administrator's.
+	// kubectl sends both a certificate and a token, and the API server checks the certificate first. A cluster's initial
+	// kubeconfig leaves the administrator's certificate implicit.
 	certified := len(at.certificate) > 0 || at.certificateFile != "" || at.token == "" && at.user == "kubernetes-admin"
 	if token := k.text("token"); token != "" && !certified {
 		at.token = token
 	}
-	if strings.HasPrefix(at.server, "http:") { // the port where nobody is asked who he is
+	if strings.HasPrefix(at.server, "http:") { // the insecure port does not authenticate clients
 		at.token = ""
 	}
 	if !trusted && strings.HasPrefix(at.server, "https:") {
 		k.refusal = &unreached{at.server,
 			errors.New("tls: failed to verify certificate: x509: certificate signed by unknown authority")}
 	}
-	groups, _ := k.flags.GetStringArray("as-group") // the flag exists
+	groups, _ := k.flags.GetStringArray("as-group") // cannot fail: the flag is always defined
 	if user := k.text("as"); user != "" {
 		as, at.user = &api.Impersonation{User: user, Groups: groups}, user
 	} else if len(groups) > 0 {
@@ -203,7 +204,8 @@ func (k *kubectl) connect() error {
 	return nil
 }
 
-// identify takes the user's name and groups from his certificate, which may lie in a file beside the kubeconfig.
+// loadIdentity sets the user name and groups from the client certificate, which may be in a file relative to the
+// kubeconfig.
 func (k *kubectl) identify(config *kubeconfig, at *endpoint) error {
 	if file := at.certificateFile; file != "" {
 		if !path.IsAbs(file) {
@@ -222,7 +224,8 @@ func (k *kubectl) identify(config *kubeconfig, at *endpoint) error {
 	return nil
 }
 
-// flagProblem says of a flag's value what kubectl says, whose pflag (v1.0) hands on what strconv and time say.
+// adaptFlagError rewords an invalid flag value error to match kubectl, whose pflag (v1.0) passes on the errors of
+// strconv and time unchanged.
 func flagProblem(err error) error {
 	var invalid *pflag.InvalidValueError
 	if !errors.As(err, &invalid) {
@@ -245,7 +248,7 @@ func flagProblem(err error) error {
 	return errors.New(strings.TrimSuffix(err.Error(), errors.Unwrap(err).Error()) + why.Error())
 }
 
-// parseTimeout reads a duration, or seconds without a unit (client-go tools/clientcmd/helpers.go ParseTimeout).
+// parseTimeout parses a duration, or a bare number of seconds (ParseTimeout in client-go tools/clientcmd/helpers.go).
 func parseTimeout(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
@@ -261,7 +264,7 @@ func parseTimeout(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// do sends a request and waits for its answer.
+// do sends a request and waits for the response.
 func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 	if r.Resource != nil && r.Resource.Namespaced && r.Namespace == "" && r.Verb != api.List {
 		r.Namespace = k.namespace
@@ -273,7 +276,7 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 		}
 	}
 	asked := r
-	if k.refusal != nil { // known once there is a connection
+	if k.refusal != nil { // a TLS error only shows once a connection is made, so send a harmless request
 		r = &api.Request{Verb: api.Get, Path: "/version", Within: k.timeout}
 	}
 	resp, err := k.client.Do(k.proc, r)

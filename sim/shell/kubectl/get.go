@@ -16,7 +16,7 @@ import (
 
 // Models kubectl get (pkg/cmd/get/get.go, v0.36). Leaves out: kustomizations.
 
-// format reads outputFlags.
+// format returns the output format selected by the flags.
 func (k *kubectl) format() *output.Format {
 	return &output.Format{Name: k.text("output"), Template: k.text("template"), Minor: k.minor(),
 		AllowMissingKeys: k.is("allow-missing-template-keys"), ShowManagedFields: k.is("show-managed-fields"),
@@ -29,7 +29,8 @@ func (k *kubectl) format() *output.Format {
 		}}
 }
 
-// printsOwners reports whether the output can have managedFields. A template shows them without the flag.
+// printsManagedFields reports whether the output may include managedFields. A template can show them even without
+// --show-managed-fields.
 func (k *kubectl) printsOwners() bool {
 	names := func(flag string) bool {
 		return k.flags.Changed(flag) && strings.Contains(k.text(flag), "managedFields")
@@ -37,19 +38,19 @@ func (k *kubectl) printsOwners() bool {
 	return k.flags.Changed("show-managed-fields") && k.is("show-managed-fields") || names("output") || names("template")
 }
 
-// getter is one execution of kubectl get.
+// getter is the state of one kubectl get.
 type getter struct {
 	*kubectl
 	format  *output.Format
 	options output.Table
 	sortBy  string
-	single  bool // one object was asked for by its name
+	single  bool // a single object was requested by name
 }
 
 func runGet(k *kubectl, args []string) error {
 	g := &getter{kubectl: k, format: k.format(), sortBy: k.text("sort-by")}
 	g.format.Get, g.format.NoHeaders = true, k.is("no-headers")
-	labels, _ := k.flags.GetStringSlice("label-columns") // cannot fail: the verb has the flag
+	labels, _ := k.flags.GetStringSlice("label-columns") // cannot fail: the command defines this flag
 	g.options = output.Table{NoHeaders: k.is("no-headers"), Wide: g.format.Name == "wide",
 		ShowLabels: k.is("show-labels"), Labels: labels}
 	if err := g.validate(args); err != nil {
@@ -68,7 +69,7 @@ func runGet(k *kubectl, args []string) error {
 	g.single = len(asked) == 1 && asked[0].name != ""
 	var found []group
 	var problems []error
-	if err != nil { // of some of the files
+	if err != nil { // some of the files could not be read
 		problems = append(problems, err)
 	}
 	for _, t := range asked {
@@ -109,7 +110,7 @@ func (g *getter) validate(args []string) error {
 
 const suggestResources = "Use \"kubectl api-resources\" for a complete list of supported resources."
 
-// askedFor reads which objects the arguments or files name (cli-runtime pkg/resource/builder.go).
+// requestedTargets returns the targets named by the arguments or files (cli-runtime pkg/resource/builder.go).
 func (k *kubectl) askedFor(args []string) ([]target, error) {
 	if k.flags.Lookup("filename").Value.String() != "[]" {
 		documents, problems := k.documents()
@@ -135,9 +136,9 @@ func (k *kubectl) askedFor(args []string) ([]target, error) {
 	return list, nil
 }
 
-// printTables writes what people read.
+// printTables prints the results as human-readable tables.
 func (g *getter) printTables(found []group, problems []error) error {
-	if g.sortBy != "" && len(found) > 1 { // kubectl looks for the field in the tables, not in their rows
+	if g.sortBy != "" && len(found) > 1 { // with several tables, kubectl looks for the sort field in the tables instead of their rows
 		return usagef("couldn't find any field with path %q in the list of objects", "{."+strings.Trim(g.sortBy, "{.}")+"}")
 	}
 	for _, f := range found {
@@ -181,7 +182,8 @@ func (g *getter) tablePrinter(res *api.Resource) output.Printer {
 	return &options
 }
 
-// table returns the rows of what was found; nil if none can be sorted as asked, which kubectl does not say.
+// sortedTable returns a result's table, sorted by --sort-by. If sorting fails it returns nil, and kubectl silently
+// prints nothing.
 func (g *getter) table(f group) *metav1.Table {
 	if g.sortBy != "" && len(f.objects) > 1 {
 		var err error
@@ -192,7 +194,7 @@ func (g *getter) table(f group) *metav1.Table {
 	return f.table
 }
 
-// sortedAs puts a list, which has an entry for each object, into the order of --sort-by.
+// sortLikeObjects sorts list, which has one entry per object, in the order that --sort-by gives the objects.
 func sortedAs[T any](g *getter, objects []api.Object, list []T) ([]T, error) {
 	contents := make([]map[string]any, len(objects))
 	for i, obj := range objects {
@@ -209,7 +211,7 @@ func sortedAs[T any](g *getter, objects []api.Object, list []T) ([]T, error) {
 	return sorted, nil
 }
 
-// printObjects writes what programs read: an object, or a List of all.
+// printObjects prints the results in a machine-readable format, as a single object or a List.
 func (g *getter) printObjects(found []group, problems []error) error {
 	if g.single && len(problems) > 0 {
 		return problems[0]
@@ -236,7 +238,7 @@ func (g *getter) printObjects(found []group, problems []error) error {
 	return utilerrors.NewAggregate(problems)
 }
 
-// listed returns one object as it is shown, or several as a List.
+// objectOrList returns the only object if single is true, and otherwise a List of all objects.
 func (k *kubectl) listed(objects []api.Object, single bool) runtime.Object {
 	if single && len(objects) == 1 {
 		return k.content(objects[0])
@@ -249,7 +251,7 @@ func (k *kubectl) listed(objects []api.Object, single bool) runtime.Object {
 	return list
 }
 
-// counted writes an empty line before what comes next, when asked, and counts what was written.
+// separatorWriter counts the bytes written and, when separate is set, inserts a blank line before the next write.
 type counted struct {
 	to       io.Writer
 	written  int

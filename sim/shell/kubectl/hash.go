@@ -13,7 +13,7 @@ import (
 
 // Models the suffix of --append-hash (kubectl pkg/util/hash/hash.go, v0.36).
 
-// contentHash is the hash of a ConfigMap or Secret that was just made.
+// contentHash returns the --append-hash suffix for a new ConfigMap or Secret.
 func contentHash(obj api.Object) string {
 	content := map[string]any{"name": obj.GetName()}
 	switch obj := obj.(type) {
@@ -29,8 +29,8 @@ func contentHash(obj api.Object) string {
 	}
 	text, err := json.Marshal(content)
 	if err != nil {
-		panic(err) // cannot fail: it has a form in JSON
+		panic(err) // cannot fail: the content is always serializable
 	}
 	digits := fmt.Sprintf("%x", sha256.Sum256(text))[:10]
-	return strings.NewReplacer("0", "g", "1", "h", "3", "k", "a", "m", "e", "t").Replace(digits) // no bad words
+	return strings.NewReplacer("0", "g", "1", "h", "3", "k", "a", "m", "e", "t").Replace(digits) // upstream replaces these characters to avoid forming offensive words
 }

@@ -11,14 +11,14 @@ import (
 	"ksim/sim/shell/kubectl/usage"
 )
 
-// Models the help and usage messages of kubectl (pkg/cmd/cmd.go, pkg/cmd/util/helpers.go, v0.36). Leaves out: how older
-// releases put it.
+// Models the help and usage messages of kubectl (pkg/cmd/cmd.go, pkg/cmd/util/helpers.go, v0.36). Leaves out: the
+// wording of older releases.
 
-// printHelp prints the help of the command that was typed.
+// printHelp prints the help of the current command.
 func (k *kubectl) printHelp() { io.WriteString(k.Stdout, k.command.Help()) }
 
-// unmodelled answers for kubectl itself and for commands that ksim has not: with their help, or that they are not
-// there.
+// runUnmodeled handles a bare kubectl and the commands that ksim does not implement, by printing either their help or
+// an error.
 func (k *kubectl) unmodelled(all usage.Commands, args []string) int {
 	word := all.Word(k.command, args)
 	asked := slices.Contains(args, "-h") || slices.Contains(args, "--help")
@@ -39,7 +39,8 @@ func (k *kubectl) unmodelled(all usage.Commands, args []string) int {
 	return 0
 }
 
-// badFlag says what is wrong with a flag. One that kubectl has is not modelled.
+// reportFlagError prints a flag parsing error and returns the exit status. A flag that the real kubectl has is reported
+// as not modeled.
 func (k *kubectl) badFlag(err error) int {
 	var missing *pflag.NotExistError
 	if errors.As(err, &missing) {
@@ -54,7 +55,7 @@ func (k *kubectl) badFlag(err error) int {
 	return k.Failf(1, "error: %v\nSee '%s --help' for usage.", flagProblem(err), k.command.Path)
 }
 
-// needsSubcommand is a command that does nothing by itself (cmdutil.DefaultSubCommandRun).
+// needsSubcommand implements a command that only groups subcommands (cmdutil.DefaultSubCommandRun).
 func needsSubcommand(k *kubectl, args []string) error {
 	switch typed := strings.Join(args, " "); {
 	case typed != "" && strings.HasSuffix(k.verb, " "+args[0]):
@@ -66,10 +67,11 @@ func needsSubcommand(k *kubectl, args []string) error {
 	return errSilent
 }
 
-// suggestions are verbs that somebody may have meant: two changes away, or what is typed and more (cobra).
+// suggestions returns cobra's "Did you mean this?" text, which lists the commands within edit distance 2 of typed or
+// starting with it.
 func suggestions(all usage.Commands, typed string) string {
 	text := ""
-	for line := range strings.Lines(all.Root().Help()) { // in the order of the help
+	for line := range strings.Lines(all.Root().Help()) { // list suggestions in the order of the help text
 		words := strings.Fields(line)
 		if !strings.HasPrefix(line, "  ") || all.Below(all.Root(), words[0]) == nil {
 			continue
@@ -85,12 +87,12 @@ func suggestions(all usage.Commands, typed string) string {
 	return "\n\nDid you mean this?" + text
 }
 
-// alsoCalled are other words for a verb (SuggestFor in pkg/cmd).
+// suggestFor returns the words for which a command is suggested (SuggestFor in pkg/cmd).
 func alsoCalled(verb string) []string {
 	return map[string][]string{"delete": {"rm"}, "get": {"list", "ps"}, "scale": {"resize"}}[verb]
 }
 
-// changes is the Levenshtein distance.
+// editDistance returns the Levenshtein distance between a and b.
 func changes(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
@@ -113,7 +115,7 @@ func changes(a, b string) int {
 	return row[len(b)]
 }
 
-// instead says what does the same here as a command that is not modelled.
+// alternativeFor returns a hint on what to use instead of an unmodeled command, or "".
 func instead(path string) string {
 	return map[string]string{
 		"kubectl completion": ": the prompt already completes commands when you press Tab",

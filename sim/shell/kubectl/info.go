@@ -14,9 +14,9 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl version and cluster-info (pkg/cmd/version, pkg/cmd/clusterinfo, v0.36). Leaves out: cluster-info dump.
+// Models kubectl version and cluster-info (pkg/cmd/version, pkg/cmd/clusterinfo, v0.36).
 
-// versions is what kubectl version prints.
+// versionReport is the output of kubectl version.
 type versions struct {
 	ClientVersion    *version.Info `json:"clientVersion,omitempty"`
 	KustomizeVersion string        `json:"kustomizeVersion,omitempty"`
@@ -58,7 +58,8 @@ func runVersion(k *kubectl, args []string) error {
 	return failure
 }
 
-// printVersions writes them for people: whole structures before v1.28, unless --short asks for less.
+// printVersions prints the versions in human-readable form. Before v1.28 it prints whole structs, unless --short is
+// given.
 func (k *kubectl) printVersions(all *versions) {
 	line := func(v *version.Info) string {
 		if k.minor() >= 28 || k.is("short") {
@@ -94,7 +95,8 @@ func (k *kubectl) serverVersion() (*version.Info, error) {
 	return info, json.Unmarshal([]byte(resp.Body), info)
 }
 
-// kustomizeVersion is that of the library in kubectl (go.mod of k8s.io/kubectl), which tells it from v1.24 on.
+// kustomizeVersion returns the version of the kustomize library in a kubectl release (go.mod of k8s.io/kubectl).
+// kubectl reports it since v1.24.
 func kustomizeVersion(minor int) string {
 	known := [...]struct {
 		minor   int
@@ -109,7 +111,8 @@ func kustomizeVersion(minor int) string {
 	return ""
 }
 
-// warnOfSkew speaks up when client and server are more than a minor release apart (pkg/cmd/version/skew_warning.go).
+// warnOfSkew prints a warning if client and server are more than one minor release apart
+// (pkg/cmd/version/skew_warning.go).
 func (k *kubectl) warnOfSkew(server string) {
 	var minor int
 	_, err := fmt.Sscan(strings.TrimSuffix(server, "+"), &minor)
@@ -145,7 +148,7 @@ func runClusterInfo(k *kubectl, _ []string) error {
 	return err
 }
 
-// serviceLine says where a service of the cluster itself is reached through the API server.
+// serviceLine returns the cluster-info line with the API server proxy URL of a cluster service.
 func (k *kubectl) serviceLine(s *corev1.Service) string {
 	name, shown := s.Name, s.Labels["kubernetes.io/name"]
 	if len(s.Spec.Ports) > 0 {

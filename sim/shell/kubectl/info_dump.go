@@ -19,22 +19,22 @@ import (
 
 // Models kubectl cluster-info dump (pkg/cmd/clusterinfo/clusterinfo_dump.go, v0.36).
 
-// dumper is one execution of cluster-info dump.
+// dumper is the state of one kubectl cluster-info dump.
 type dumper struct {
 	*kubectl
 	printer   output.Printer
-	directory string // "": to standard output
+	directory string // the output directory, or "" for standard output
 	extension string
 }
 
-// typedList is a list as its own type writes it: items without kind and apiVersion, fields in their order.
+// typedList serializes like a typed API list: its items have no kind or apiVersion, and fields appear in struct order.
 type typedList struct {
 	metav1.TypeMeta
 	metav1.ListMeta `json:"metadata"`
 	Items           []api.Object `json:"items"`
 }
 
-// DeepCopyObject makes it a runtime.Object. Printers do not change it.
+// DeepCopyObject implements runtime.Object. It does not copy, because printers never modify the list.
 func (l *typedList) DeepCopyObject() runtime.Object { return l }
 
 func runDump(k *kubectl, _ []string) error {
@@ -74,7 +74,7 @@ func runDump(k *kubectl, _ []string) error {
 
 func (d *dumper) namespaces() ([]string, error) {
 	if !d.is("all-namespaces") {
-		named, _ := d.flags.GetStringSlice("namespaces") // cannot fail: the subcommand has the flag
+		named, _ := d.flags.GetStringSlice("namespaces") // cannot fail: the command defines this flag
 		if len(named) == 0 {
 			named = []string{metav1.NamespaceSystem, d.kubectl.namespace}
 		}
@@ -91,7 +91,7 @@ func (d *dumper) namespaces() ([]string, error) {
 	return names, nil
 }
 
-// list writes all objects of a type.
+// dumpList writes all objects of a resource to the given file and returns them.
 func (d *dumper) list(res *api.Resource, namespace, file string) ([]api.Object, error) {
 	resp, err := d.do(&api.Request{Verb: api.List, Resource: res, Namespace: namespace})
 	if err != nil {
@@ -119,7 +119,7 @@ func (d *dumper) write(file string, text []byte) error {
 	return d.Env.Machine.Disk().WriteFile(d.Env.Path(path.Join(d.directory, file)), text)
 }
 
-// namespace writes what is in a namespace, and the logs of its containers.
+// dumpNamespace writes the objects in a namespace and the logs of its containers.
 func (d *dumper) namespace(name string) error {
 	for _, part := range [...]struct {
 		res  *api.Resource

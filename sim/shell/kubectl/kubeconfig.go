@@ -17,8 +17,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models kubeconfig files as kubectl reads and writes them (client-go tools/clientcmd, v0.36). Leaves out:
-// credentials from programs.
+// Models kubeconfig files as kubectl reads and writes them (client-go tools/clientcmd, v0.36). Leaves out: exec
+// credential plugins.
 
 type kubeconfig struct {
 	Clusters       []configCluster `json:"clusters"`
@@ -26,7 +26,7 @@ type kubeconfig struct {
 	CurrentContext string          `json:"current-context"`
 	Users          []configUser    `json:"users"`
 	path           string
-	parts          []*kubeconfig // the files that it was merged from, if there are several in $KUBECONFIG
+	parts          []*kubeconfig // the individual files, if $KUBECONFIG lists several
 }
 
 type configCluster struct {
@@ -48,8 +48,8 @@ type configUser struct {
 	User map[string]any `json:"user"`
 }
 
-// readConfig reads the file of --kubeconfig, those of $KUBECONFIG or ~/.kube/config; without one, nothing is
-// configured.
+// readConfig loads the kubeconfig from --kubeconfig, the files in $KUBECONFIG, or ~/.kube/config. If no file exists,
+// the result is empty.
 func (k *kubectl) readConfig() (*kubeconfig, error) {
 	if path := k.text("kubeconfig"); path != "" {
 		return k.readFile(path, true)
@@ -67,14 +67,14 @@ func (k *kubectl) readConfig() (*kubeconfig, error) {
 		if err != nil {
 			return nil, err
 		}
-		if k.Env.Machine.Disk().Exists(part.path) { // others are left out
+		if k.Env.Machine.Disk().Exists(part.path) { // missing files are skipped
 			merged.add(part)
 		}
 	}
 	return merged, nil
 }
 
-// readFile reads one file, which need not be there unless it must.
+// readConfigFile loads one kubeconfig file. A missing file is an error only if must is true.
 func (k *kubectl) readFile(path string, must bool) (*kubeconfig, error) {
 	config := &kubeconfig{path: k.Env.Path(path)}
 	if config.path == "/dev/null" {
@@ -93,7 +93,8 @@ func (k *kubectl) readFile(path string, must bool) (*kubeconfig, error) {
 	return config, nil
 }
 
-// add merges a further file in: of what several files say, the first one counts. New entries go to the first file.
+// merge adds another file to the merged kubeconfig. For duplicate entries the first file wins, and new entries are
+// written to the first file.
 func (c *kubeconfig) add(part *kubeconfig) {
 	if len(c.parts) == 0 {
 		c.path = part.path
@@ -107,7 +108,7 @@ func (c *kubeconfig) add(part *kubeconfig) {
 	c.Users = missing(c.Users, part.Users, func(e configUser) string { return e.Name })
 }
 
-// missing appends those entries whose names are new.
+// appendMissing appends the entries of from whose names do not occur in to.
 func missing[T any](to, from []T, name func(T) string) []T {
 	for _, entry := range from {
 		if !slices.ContainsFunc(to, func(e T) bool { return name(e) == name(entry) }) {
@@ -117,7 +118,8 @@ func missing[T any](to, from []T, name func(T) string) []T {
 	return to
 }
 
-// ofPart returns the entries that a file has, or gets because no file has them.
+// entriesForFile returns the entries to write back to one file of a merged kubeconfig: those it already has and, for
+// the first file, any new ones.
 func ofPart[T any](all []T, c *kubeconfig, part *kubeconfig, entries func(*kubeconfig) []T, name func(T) string) []T {
 	var own []T
 	for _, entry := range all {
@@ -127,7 +129,7 @@ func ofPart[T any](all []T, c *kubeconfig, part *kubeconfig, entries func(*kubec
 		first := slices.IndexFunc(c.parts, has)
 		if first >= 0 && c.parts[first] == part || first < 0 && part.path == c.path {
 			own = append(own, entry)
-		} else if has(part) { // it is hidden by another file's, and stays as it is
+		} else if has(part) { // the entry is shadowed by an earlier file's, so keep it unchanged
 			at := slices.IndexFunc(entries(part), func(e T) bool { return name(e) == name(entry) })
 			own = append(own, entries(part)[at])
 		}
@@ -135,21 +137,21 @@ func ofPart[T any](all []T, c *kubeconfig, part *kubeconfig, entries func(*kubec
 	return own
 }
 
-// endpoint is what a context comes down to.
+// resolvedContext holds the server, credentials and namespace that a kubeconfig context selects.
 type endpoint struct {
 	server, user, namespace, authority string
-	groups                             []string // of the user, by his certificate
+	groups                             []string // the user's groups, from the client certificate
 	certificateFile                    string
-	token                              string // of the user; "": none, or a certificate, which counts before it
-	certificate                        []byte // of the user, in PEM; nil: the first
+	token                              string // the user's bearer token; "" if there is none or a certificate takes precedence
+	certificate                        []byte // the client certificate in PEM; nil stands for the cluster's original one
 }
 
-// invalidConfig is an error of what a kubeconfig says.
+// invalidConfig returns an "Error in configuration" error for a kubeconfig.
 func invalidConfig(format string, args ...any) error {
 	return &exitError{1, "Error in configuration: " + fmt.Sprintf(format, args...)}
 }
 
-// resolve finds server, user and namespace; empty names mean those of the current context.
+// resolve looks up the server, user and namespace. Empty arguments default to the current context's values.
 func (c *kubeconfig) resolve(context, cluster, user string) (endpoint, error) {
 	at, named := endpoint{namespace: metav1.NamespaceDefault}, user
 	name := context
@@ -176,7 +178,7 @@ func (c *kubeconfig) resolve(context, cluster, user string) (endpoint, error) {
 		if candidate.Name == user {
 			at.user = user
 			data, _ := candidate.User["client-certificate-data"].(string)
-			at.certificate, _ = base64.StdEncoding.DecodeString(data) // what is none is taken for the first
+			at.certificate, _ = base64.StdEncoding.DecodeString(data) // missing or invalid data stands for the cluster's original certificate
 			if data == "" {
 				at.certificateFile, _ = candidate.User["client-certificate"].(string)
 			}
@@ -189,7 +191,7 @@ func (c *kubeconfig) resolve(context, cluster, user string) (endpoint, error) {
 		if candidate.Name == cluster {
 			at.server, _ = candidate.Cluster["server"].(string)
 			data, _ := candidate.Cluster["certificate-authority-data"].(string)
-			pem, _ := base64.StdEncoding.DecodeString(data) // what is none is taken for the first
+			pem, _ := base64.StdEncoding.DecodeString(data) // missing or invalid data stands for the cluster's original CA
 			at.authority = controlplane.AuthorityOf(pem)
 			return at, c.checkUser(named)
 		}
@@ -200,9 +202,9 @@ func (c *kubeconfig) resolve(context, cluster, user string) (endpoint, error) {
 	return at, c.checkUser(named)
 }
 
-// inCluster configures kubectl in a pod without a kubeconfig (clientcmd inClusterClientConfig): it asks the Service
-// kubernetes as the pod's ServiceAccount, which it returns; nil: this does not apply. The tokens of pods are not signed
-// here, so the name in the token is believed.
+// inCluster applies the in-cluster configuration if kubectl runs in a pod without a kubeconfig (inClusterClientConfig
+// in clientcmd). It targets the kubernetes Service and returns the identity of the pod's ServiceAccount, or nil if it
+// does not apply. Simulated pod tokens are unsigned, so the token's subject is trusted.
 func (k *kubectl) inCluster(at *endpoint) *api.Impersonation {
 	read := func(name string) string {
 		text, _ := k.Env.Machine.Disk().ReadFile(k.Env.Path("/var/run/secrets/kubernetes.io/serviceaccount/" + name))
@@ -226,11 +228,11 @@ func (k *kubectl) inCluster(at *endpoint) *api.Impersonation {
 	return &api.Impersonation{User: claims.Subject}
 }
 
-// anonymous is who asks without credentials.
+// anonymousUser is the user name of requests without credentials.
 const anonymous = "system:anonymous"
 
-// checkUser refuses a user that --user names and the file does not have. One that only a context names may be missing:
-// then kubectl has no credentials.
+// checkUser returns an error if --user names a user that the kubeconfig lacks. A missing user that only a context
+// refers to is allowed, and leaves kubectl without credentials.
 func (c *kubeconfig) checkUser(named string) error {
 	if named == "" || slices.ContainsFunc(c.Users, func(u configUser) bool { return u.Name == named }) {
 		return nil
@@ -247,7 +249,7 @@ func (c *kubeconfig) context(name string) *configContext {
 	return nil
 }
 
-// write changes the file, or each of several for its entries.
+// writeConfig saves a kubeconfig. For a merged one, it writes each entry to the file it came from.
 func (k *kubectl) write(c *kubeconfig) error {
 	current := slices.IndexFunc(c.parts, func(p *kubeconfig) bool { return p.CurrentContext != "" })
 	var changed []*kubeconfig
@@ -282,16 +284,16 @@ func (k *kubectl) write(c *kubeconfig) error {
 	return nil
 }
 
-// plain is a value as JSON has it.
+// toJSONMap converts a value to its generic JSON representation.
 func plain(value any) map[string]any {
 	var fields map[string]any
 	if err := json.Unmarshal(encode(value), &fields); err != nil {
-		panic(err) // cannot fail: it is an object
+		panic(err) // cannot fail: the value is a JSON object
 	}
 	return fields
 }
 
-// full is the file with its apiVersion and kind.
+// toManifest returns the content of the kubeconfig file, including apiVersion and kind.
 func (c *kubeconfig) full() map[string]any {
 	return map[string]any{"apiVersion": "v1", "kind": "Config", "clusters": c.Clusters, "contexts": c.Contexts,
 		"current-context": c.CurrentContext, "users": c.Users}

@@ -15,37 +15,37 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models kubectl (k8s.io/kubectl pkg/cmd, v0.36) as a process of its machine with a connection of its own, with the
-// real messages and exit statuses. Leaves out: plugins, the requests of discovery and their cache.
+// Models kubectl (k8s.io/kubectl pkg/cmd, v0.36) as a process of its machine with its own connection, and with the real
+// messages and exit statuses. Leaves out: plugins, and the actual requests of discovery.
 
-// kubectl is one execution.
+// kubectl is the state of one invocation of the kubectl command.
 type kubectl struct {
 	*program.Call
-	proc      *sim.Proc // of the process, not of the shell
+	proc      *sim.Proc // the Proc of kubectl's own process, not the shell's
 	process   *hardware.Process
 	client    api.Client
-	server    string // the URL of the API
+	server    string // the API server URL
 	user      string
 	flags     *pflag.FlagSet
 	command   *usage.Command
-	verb      string // the command without "kubectl": "create deployment"
+	verb      string // the command path without "kubectl", such as "create deployment"
 	namespace string
-	timeout   time.Duration   // --request-timeout; 0: none
-	refusal   error           // what every request ends with
-	advice    program.Advice  // printed after the error
-	status    int             // exit status when run returns nil
-	program   *api.Release    // which kubectl is; see own
-	served    *api.Release    // which the server is; see release
-	cause     string          // --record: the command as the history of rollouts shows it
-	made      []*api.Resource // by CustomResourceDefinitions, when asked
-	versions  []*api.Mapping  // that the arguments name
+	timeout   time.Duration   // the value of --request-timeout; 0 means none
+	refusal   error           // if not nil, the TLS error with which every request fails
+	advice    program.Advice  // advice to print after the error message
+	status    int             // the exit status if the command returns no error
+	program   *api.Release    // kubectl's own release; use clientRelease to read it
+	served    *api.Release    // the server's release; use serverRelease to read it
+	cause     string          // with --record, the command line to store as the change cause
+	made      []*api.Resource // the resources defined by CustomResourceDefinitions, once fetched
+	versions  []*api.Mapping  // the API versions that the arguments name explicitly
 	asked     bool
-	mapped    bool // it has looked for types of the server
-	told      bool // whether the server was reached is known
+	mapped    bool // the command has looked up a resource type, which requires discovery
+	told      bool // the outcome of discovery has been recorded
 	warned    map[string]bool
 }
 
-// Program returns kubectl.
+// Program returns the kubectl command.
 func Program() *program.Program {
 	return &program.Program{
 		Name:  "kubectl",
@@ -57,7 +57,8 @@ func Program() *program.Program {
 	}
 }
 
-// Check says what is wrong with arguments that are known before the run, args[0] being the program.
+// Check validates a kubectl command line before it runs, reporting unknown and unmodeled commands. args[0] is the
+// program name.
 func Check(args []string) []program.Issue {
 	all := usage.Read()
 	i := all.Word(all.Root(), args[1:]) + 1
@@ -75,7 +76,8 @@ func Check(args []string) []program.Issue {
 	}
 }
 
-// startTime is what kubectl needs before it does anything (measured: 0.11 to 0.16 s for what asks no server).
+// startupDelay is the time that kubectl takes to start. Commands that contact no server were measured at 0.11s to
+// 0.16s.
 const startTime = 120 * time.Millisecond
 
 func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {

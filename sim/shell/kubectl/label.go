@@ -17,10 +17,10 @@ import (
 
 // Models kubectl label and annotate (pkg/cmd/label/label.go, pkg/cmd/annotate/annotate.go, v0.36).
 
-// tagger is one execution of label or annotate.
+// tagger is the state of one kubectl label or kubectl annotate.
 type tagger struct {
 	*kubectl
-	what    string // label, annotation
+	what    string // "label" or "annotation"
 	dry     dryRun
 	set     map[string]string
 	removed []string
@@ -43,7 +43,7 @@ func (k *kubectl) tag(args []string, what string) error {
 	if err != nil {
 		return err
 	}
-	files, _ := t.flags.GetStringSlice("filename") // cannot fail: the verb has the flag
+	files, _ := t.flags.GetStringSlice("filename") // cannot fail: the command defines this flag
 	t.single = len(resources) == 2 || len(files) == 1 || len(resources) == 1 && strings.Contains(resources[0], "/")
 	if !t.single && k.has("resource-version") {
 		return errors.New("--resource-version may only be used with a single resource")
@@ -52,7 +52,7 @@ func (k *kubectl) tag(args []string, what string) error {
 	return err
 }
 
-// parse reads KEY=VALUE and KEY-.
+// parsePairs parses the KEY=VALUE and KEY- arguments.
 func (t *tagger) parse(pairs []string) error {
 	for _, pair := range pairs {
 		key, value, sets := strings.Cut(pair, "=")
@@ -107,7 +107,7 @@ func (t *tagger) validate(resources []string) error {
 	return nil
 }
 
-// change sets and removes labels or annotations of one object.
+// update sets and removes the labels or annotations of one object.
 func (t *tagger) change(at *info) error {
 	next := at.object.DeepCopyObject().(api.Object)
 	now := maps.Clone(next.GetLabels())
@@ -127,7 +127,7 @@ func (t *tagger) change(at *info) error {
 		now = map[string]string{}
 	}
 	added, gone := false, false
-	for key, value := range t.set { // any order: each key by itself
+	for key, value := range t.set { // any order: each key is set independently
 		old, found := now[key]
 		added = added || !found || old != value
 		now[key] = value
@@ -149,7 +149,7 @@ func (t *tagger) change(at *info) error {
 	return t.send(at, next, t.done(added, gone))
 }
 
-// done is what is said of an object.
+// operation returns the word to print for an updated object, such as "labeled".
 func (t *tagger) done(added, gone bool) string {
 	switch {
 	case t.what == "annotation":
@@ -182,7 +182,7 @@ func (t *tagger) send(at *info, next api.Object, done string) error {
 	return t.say(sent, done, t.dry)
 }
 
-// refuseOverwriting is an error if a key has another value already.
+// refuseOverwriting returns an error if a key already has a different value.
 func (t *tagger) refuseOverwriting(now map[string]string) error {
 	var problems []error
 	var texts []string
@@ -207,15 +207,15 @@ func (t *tagger) list(at *info, now map[string]string) {
 		indent = " "
 		t.Printf("Listing %ss for %s.%s/%s:\n", t.what, at.resource.GVK.Kind, at.resource.GVK.Group, at.name)
 	}
-	for _, key := range slices.Sorted(maps.Keys(now)) { // the real order is none
+	for _, key := range slices.Sorted(maps.Keys(now)) { // the real kubectl prints these in random map order
 		t.Printf("%s%s=%s\n", indent, key, now[key])
 	}
 }
 
-// changeCause is the annotation that the history of a rollout shows.
+// changeCause is the annotation that rollout history shows as CHANGE-CAUSE.
 const changeCause = "kubernetes.io/change-cause"
 
-// record writes into an object which command has made or changed it, if --record says so (cli-runtime
+// record stores the command line in the object's change-cause annotation if --record is set (cli-runtime
 // pkg/genericclioptions/record_flags.go, v0.36).
 func (k *kubectl) record(obj api.Object) {
 	if k.cause == "" {
@@ -229,7 +229,7 @@ func (k *kubectl) record(obj api.Object) {
 	obj.SetAnnotations(annotations)
 }
 
-// recordIn does so in an object of a file.
+// recordIn is like record, for an object read from a file.
 func (k *kubectl) recordIn(d *document) {
 	if k.cause != "" {
 		k.record(d.object)
@@ -237,7 +237,7 @@ func (k *kubectl) recordIn(d *document) {
 	}
 }
 
-// recordAfter does so in an object that is changed already. That it fails, nobody is told.
+// recordAfter is like record, but patches an object that has already been changed. Errors are ignored.
 func (k *kubectl) recordAfter(at *info, dry dryRun) {
 	if k.cause != "" && dry == dryNone {
 		patch := encode(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCause: k.cause}}})

@@ -8,10 +8,9 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the annotation with the last applied object (pkg/util/apply.go, v0.36).
+// Models the last-applied-configuration annotation (pkg/util/apply.go, v0.36).
 
-// remember writes the document, as it is, into its own annotation, and keeps the result as what is wanted of the
-// server.
+// prepareWithAnnotation stores the document in its own last-applied annotation and sets modified to the result.
 func (d *document) remember() error {
 	raw, config, err := d.annotated()
 	if err != nil {
@@ -24,14 +23,15 @@ func (d *document) remember() error {
 	return nil
 }
 
-// forget makes the document itself what is wanted of the server; the annotation is not in it and stays as it is.
+// prepareWithoutAnnotation sets modified to the document without a last-applied annotation, so that a patch leaves the
+// annotation unchanged.
 func (d *document) forget() error {
 	_, config, err := d.annotated()
 	d.modified = []byte(config)
 	return err
 }
 
-// annotated returns a copy of the document with the annotation, and what that says.
+// annotated returns a copy of the document with the last-applied annotation set, and the annotation's value.
 func (d *document) annotated() (raw map[string]any, config string, err error) {
 	text, err := compact(d.raw)
 	if err != nil {
@@ -44,7 +44,7 @@ func (d *document) annotated() (raw map[string]any, config string, err error) {
 	return raw, config, err
 }
 
-// annotate puts an object's own JSON into the annotation and returns it.
+// annotate stores an object's own JSON in its last-applied annotation and returns that JSON.
 func annotate(raw map[string]any) (config string, err error) {
 	annotations := annotationsIn(raw)
 	delete(annotations, lastApplied)
@@ -53,7 +53,7 @@ func annotate(raw map[string]any) (config string, err error) {
 	return string(text), err
 }
 
-// annotationsIn returns the annotations of a written object, which has them then.
+// ensureAnnotations returns the annotations map of an unstructured object, creating it if necessary.
 func annotationsIn(raw map[string]any) map[string]any {
 	meta, _ := raw["metadata"].(map[string]any)
 	if meta == nil {
@@ -70,14 +70,14 @@ func annotationsIn(raw map[string]any) map[string]any {
 
 func setLastApplied(obj api.Object, config string) {
 	annotations := map[string]string{}
-	for key, value := range obj.GetAnnotations() { // any order: a copy
+	for key, value := range obj.GetAnnotations() { // any order: the entries are copied to another map
 		annotations[key] = value
 	}
 	annotations[lastApplied] = config
 	obj.SetAnnotations(annotations)
 }
 
-// saveConfig is --save-config for an object that no file has.
+// saveConfig implements --save-config for an object that was generated rather than read from a file.
 func saveConfig(obj api.Object) {
 	written := obj.DeepCopyObject().(api.Object)
 	written.GetObjectKind().SetGroupVersionKind(api.ResourceOf(obj).GVK)
@@ -92,7 +92,7 @@ func compact(value any) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// String is how errors show an object (cli-runtime pkg/resource Info).
+// String formats the object as error messages do, like Info in cli-runtime pkg/resource.
 func (at *info) String() string {
 	gvk := at.resource.GVK
 	return fmt.Sprintf("Resource: %q, GroupVersionKind: %q\nName: %q, Namespace: %q",

@@ -15,7 +15,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl logs (pkg/cmd/logs, pkg/polymorphichelpers, v0.36). To follow a log, it is requested again and again.
+// Models kubectl logs (pkg/cmd/logs, pkg/polymorphichelpers, v0.36). Following a log is simulated with repeated
+// requests.
 
 const logsUsage = "expected 'logs [-f] [-p] (POD | TYPE/NAME) [-c CONTAINER]'.\n" +
 	"POD or TYPE/NAME is a required argument for the logs command"
@@ -52,7 +53,7 @@ func runLogs(k *kubectl, args []string) error {
 			streams = append(streams, &logStream{kubectl: k, pod: pod, container: name})
 		}
 	}
-	most, _ := k.flags.GetInt("max-log-requests") // cannot fail: the verb has the flag
+	most, _ := k.flags.GetInt("max-log-requests") // cannot fail: the command defines this flag
 	if k.is("follow") && len(streams) > max(most, 1) {
 		return fmt.Errorf("you are attempting to follow %d log streams, but maximum allowed concurrency is %d, use "+
 			"--max-log-requests to increase the limit", len(streams), most)
@@ -68,7 +69,7 @@ func runLogs(k *kubectl, args []string) error {
 	return k.followLogs(streams)
 }
 
-// tolerated writes an error that --ignore-errors lets pass.
+// ignoreIfRequested prints err and returns nil if --ignore-errors is set. Otherwise it returns err.
 func (k *kubectl) tolerated(err error) error {
 	if err == nil || !k.is("ignore-errors") {
 		return err
@@ -77,7 +78,7 @@ func (k *kubectl) tolerated(err error) error {
 	return nil
 }
 
-// logPods finds whose logs are asked for.
+// logPods returns the pods whose logs were requested.
 func (k *kubectl) logPods(args []string, selector string) ([]*corev1.Pod, error) {
 	if selector != "" {
 		byLabel, _, err := k.selectors()
@@ -101,7 +102,7 @@ func podsOf(objects []api.Object) []*corev1.Pod {
 	return pods
 }
 
-// objectNamed returns the pod of a name, or the object TYPE/NAME.
+// objectNamed fetches the object TYPE/NAME, or the pod if name has no type.
 func (k *kubectl) objectNamed(name string) (api.Object, error) {
 	t := target{resource: api.Pods, name: name}
 	if strings.Contains(name, "/") {
@@ -118,7 +119,8 @@ func (k *kubectl) objectNamed(name string) (api.Object, error) {
 	return resp.Object, nil
 }
 
-// podsNamed returns the pod of that name, or one of those that TYPE/NAME has, or all of them.
+// podsNamed returns the named pod or, for TYPE/NAME, the best of the object's pods. If all is true, it returns all of
+// them.
 func (k *kubectl) podsNamed(name string, all bool) ([]*corev1.Pod, error) {
 	obj, err := k.objectNamed(name)
 	if api.IsNotFound(err) && k.verb == "logs" {
@@ -137,7 +139,7 @@ func (k *kubectl) podsNamed(name string, all bool) ([]*corev1.Pod, error) {
 	return pods[:1], nil
 }
 
-// podsFor returns an object if it is a pod, or else the pods that it selects, the best first.
+// podsFor returns obj itself if it is a pod, or else the pods that it selects, best candidate first.
 func (k *kubectl) podsFor(obj api.Object) ([]*corev1.Pod, error) {
 	if pod, ok := obj.(*corev1.Pod); ok {
 		return []*corev1.Pod{pod}, nil
@@ -145,7 +147,7 @@ func (k *kubectl) podsFor(obj api.Object) ([]*corev1.Pod, error) {
 	content := k.content(obj)
 	selector := selectorOf(content.Object)
 	if selector == nil {
-		what := "attach to" // AttachablePodForObjectFn
+		what := "attach to" // the wording of kubectl's AttachablePodForObjectFn
 		if k.verb == "logs" {
 			what = "get the logs from"
 		}
@@ -164,7 +166,7 @@ func (k *kubectl) podsFor(obj api.Object) ([]*corev1.Pod, error) {
 	return pods, nil
 }
 
-// selectorOf is how a workload finds its pods; nil: it has none.
+// selectorOf returns the pod selector in an object's spec, or nil if it has none.
 func selectorOf(content map[string]any) labels.Selector {
 	spec, _ := content["spec"].(map[string]any)
 	raw, _ := spec["selector"].(map[string]any)
@@ -175,13 +177,14 @@ func selectorOf(content map[string]any) labels.Selector {
 	if match, ok := raw["matchLabels"].(map[string]any); ok {
 		raw = match
 	}
-	for key, value := range raw { // any order: fills a map
+	for key, value := range raw { // any order: each iteration sets a different map key
 		set[key] = fmt.Sprint(value)
 	}
 	return labels.SelectorFromSet(set)
 }
 
-// byLogging puts pods first that are likely to have a log: running, ready, old (pkg/util/podutils ByLogging).
+// byLogging orders pods by how likely they are to have logs: running, ready and older pods first (ByLogging in
+// pkg/util/podutils).
 func byLogging(a, b *corev1.Pod) int {
 	rank := func(pod *corev1.Pod) int {
 		rank := map[corev1.PodPhase]int{corev1.PodPending: 4, corev1.PodUnknown: 2}[pod.Status.Phase]
@@ -215,7 +218,7 @@ func containerNames(pod *corev1.Pod) []string {
 	return names
 }
 
-// chooseContainer returns the one that was named, or that the pod says, or its first.
+// chooseContainer returns the named container, or else the pod's default container, or else its first.
 func (k *kubectl) chooseContainer(pod *corev1.Pod, name string) (string, error) {
 	var all []string
 	for _, c := range pod.Spec.Containers {
@@ -242,15 +245,15 @@ func (k *kubectl) chooseContainer(pod *corev1.Pod, name string) (string, error) 
 	return name, nil
 }
 
-// logOptions reads the flags that choose a part of a log.
+// logOptions converts the flags that select part of a log to query parameters.
 func (k *kubectl) logOptions() (url.Values, error) {
 	options := url.Values{}
-	tail, _ := k.flags.GetInt64("tail") // cannot fail: the verb has the flag
+	tail, _ := k.flags.GetInt64("tail") // cannot fail: the command defines this flag
 	if tail < 0 && k.text("selector") != "" && !k.flags.Changed("tail") {
 		tail = 10
 	}
-	limit, _ := k.flags.GetInt64("limit-bytes") // cannot fail
-	since, _ := k.flags.GetDuration("since")    // cannot fail
+	limit, _ := k.flags.GetInt64("limit-bytes") // cannot fail: the command defines this flag
+	since, _ := k.flags.GetDuration("since")    // cannot fail: the command defines this flag
 	switch {
 	case k.has("since-time") && since != 0:
 		return nil, errors.New("at most one of `sinceTime` or `sinceSeconds` may be specified")
@@ -285,7 +288,8 @@ func (k *kubectl) logOptions() (url.Values, error) {
 	return options, nil
 }
 
-// containerOf asks the kubelet of a pod through the API server.
+// containerRequest calls a pod subresource such as log or exec, which the API server proxies to the kubelet, and
+// returns the response body.
 func (k *kubectl) containerOf(pod *corev1.Pod, action, name string, options url.Values) (string, error) {
 	resp, err := k.do(&api.Request{Verb: api.Get, Resource: api.Pods, Subresource: action, Namespace: pod.Namespace,
 		Name: pod.Name, Path: name + "?" + options.Encode()})

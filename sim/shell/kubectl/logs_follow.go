@@ -14,10 +14,10 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// kubeletWriteTimeout is how long a kubelet goes on with an answer (pkg/kubelet/server/server.go).
+// kubeletWriteTimeout is the longest time for which a kubelet streams a response (pkg/kubelet/server/server.go).
 const kubeletWriteTimeout = 4 * time.Hour
 
-// logStream is the log of one container that is shown, and may be followed.
+// logStream prints, and optionally follows, the log of one container.
 type logStream struct {
 	*kubectl
 	pod       *corev1.Pod
@@ -25,7 +25,7 @@ type logStream struct {
 	last      containerd.LogPart
 }
 
-// begin writes what is asked for of the log.
+// printInitial prints the part of the log that the flags select.
 func (s *logStream) begin() error {
 	options, err := s.logOptions()
 	if err != nil {
@@ -39,7 +39,7 @@ func (s *logStream) begin() error {
 	return err
 }
 
-// next writes the next part of the log, as soon as there is one.
+// printNext waits for the next part of the log and prints it.
 func (s *logStream) next(options url.Values) error {
 	options.Set("follow", "true")
 	text, err := s.containerOf(s.pod, "log", s.container, options)
@@ -62,7 +62,7 @@ func (s *logStream) write(text string) {
 	}
 }
 
-// follow writes what comes until the container has ended or nobody reads on.
+// follow prints new log output until the container exits, the output is closed or the deadline passes.
 func (s *logStream) follow(out *unread, deadline sim.Time) error {
 	for !s.last.Ended && !out.closed && s.proc.Now() < deadline {
 		options := url.Values{"run": {s.last.Run}, "seen": {strconv.Itoa(s.last.Seen)}}
@@ -70,7 +70,7 @@ func (s *logStream) follow(out *unread, deadline sim.Time) error {
 			options.Set("timestamps", "true")
 		}
 		err := s.next(options)
-		if api.IsNotFound(err) { // the pod went between two answers, and its end is the end
+		if api.IsNotFound(err) { // the pod was deleted between two requests, which ends the log
 			return nil
 		}
 		if err = s.tolerated(err); err != nil {
@@ -80,8 +80,8 @@ func (s *logStream) follow(out *unread, deadline sim.Time) error {
 	return nil
 }
 
-// followLogs follows logs side by side until all containers have ended, nobody reads on, or the kubelet ends the
-// answer.
+// followLogs follows several logs concurrently until all containers exit, the output is closed, or the kubelet ends the
+// response.
 func (k *kubectl) followLogs(streams []*logStream) error {
 	deadline := min(k.within(k.timeout), k.proc.Now().Add(kubeletWriteTimeout))
 	out := &unread{to: k.Stdout}

@@ -17,19 +17,20 @@ import (
 	"ksim/sim/api/metrics"
 )
 
-// What verbs read from the server, and how an object looks to the programs behind kubectl.
+// stringFlag returns the value of a string flag.
 
 func (k *kubectl) text(flag string) string {
-	value, _ := k.flags.GetString(flag) // cannot fail: the verb has the flag
+	value, _ := k.flags.GetString(flag) // an undefined flag yields ""
 	return value
 }
 
 func (k *kubectl) is(flag string) bool {
-	value, _ := k.flags.GetBool(flag) // cannot fail: the verb has the flag
+	value, _ := k.flags.GetBool(flag) // an undefined flag yields false
 	return value
 }
 
-// selectors reads -l and --field-selector; nil: there is none. It is the server that refuses a wrong one.
+// selectors parses -l and --field-selector, returning nil for an absent one. An invalid selector is reported as the
+// server's BadRequest error.
 func (k *kubectl) selectors() (labels.Selector, fields.Selector, error) {
 	var byLabel labels.Selector
 	var byField fields.Selector
@@ -47,20 +48,20 @@ func (k *kubectl) selectors() (labels.Selector, fields.Selector, error) {
 	return byLabel, byField, nil
 }
 
-// fetch gets the object that a target names, or lists all of its type that the flags ask for.
+// fetch gets the object that a target names, or lists the objects of its type that match the flags.
 func (k *kubectl) fetch(t target) ([]api.Object, error) {
 	found, err := k.find(t, false)
 	return found.objects, err
 }
 
-// group is what one target stands for.
+// fetchResult holds the objects that were fetched for one target.
 type group struct {
 	resource *api.Resource
 	objects  []api.Object
-	table    *metav1.Table // the server's, with a row for each object; nil: it was not asked for
+	table    *metav1.Table // the server-side table with one row per object; nil unless requested
 }
 
-// find is fetch, and can ask the server for a table.
+// fetchTarget is like fetch, but can also request a server-side table.
 func (k *kubectl) find(t target, table bool) (group, error) {
 	if t.resource.GVK.Group == metrics.Group {
 		return k.findMetrics(t)
@@ -83,17 +84,18 @@ func (k *kubectl) find(t target, table bool) (group, error) {
 	return group{t.resource, []api.Object{resp.Object}, resp.Table}, nil
 }
 
-// list fetches the objects of a type that match selectors.
+// list fetches the objects of a resource that match the selectors.
 func (k *kubectl) list(res *api.Resource, byLabel labels.Selector, byField fields.Selector) ([]api.Object, error) {
 	found, err := k.listChunks(&api.Request{Resource: res, LabelSelector: byLabel, FieldSelector: byField})
 	return found.objects, err
 }
 
-// listChunks lists in chunks, where the verb has --chunk-size (cli-runtime pkg/resource/helper.go FollowContinue).
+// listChunks lists objects, in pages if the command has --chunk-size (FollowContinue in cli-runtime
+// pkg/resource/helper.go).
 func (k *kubectl) listChunks(r *api.Request) (group, error) {
 	r.Verb, r.Namespace = api.List, k.scopeOf(r.Resource)
 	if k.flags.Lookup("chunk-size") != nil {
-		r.Limit, _ = k.flags.GetInt64("chunk-size") // cannot fail: it is one
+		r.Limit, _ = k.flags.GetInt64("chunk-size") // cannot fail: the flag was just looked up
 	}
 	all := group{resource: r.Resource}
 	for {
@@ -115,7 +117,7 @@ func (k *kubectl) listChunks(r *api.Request) (group, error) {
 	}
 }
 
-// scopeOf is the namespace that a list or watch looks at.
+// scopeOf returns the namespace to list or watch for a resource.
 func (k *kubectl) scopeOf(res *api.Resource) string {
 	if !res.Namespaced || k.flags.Lookup("all-namespaces") != nil && k.is("all-namespaces") {
 		return metav1.NamespaceAll
@@ -123,7 +125,8 @@ func (k *kubectl) scopeOf(res *api.Resource) string {
 	return k.namespace
 }
 
-// enhance says of a refused list what was looked for (cli-runtime pkg/resource/helper.go EnhanceListError).
+// enhanceListError adds the resource and selectors to the error of a failed list (EnhanceListError in cli-runtime
+// pkg/resource/helper.go).
 func (k *kubectl) enhance(err error, res *api.Resource) error {
 	status, refused := err.(*apierrors.StatusError)
 	if !refused || !apierrors.IsBadRequest(err) && !apierrors.IsNotFound(err) {
@@ -145,7 +148,7 @@ func (k *kubectl) enhance(err error, res *api.Resource) error {
 	return &said
 }
 
-// shown is an object with the apiVersion that the server shows of it.
+// withServedVersion returns a copy of obj with the apiVersion in which the server's release serves it.
 func (k *kubectl) shown(obj api.Object) api.Object {
 	shown := obj.DeepCopyObject().(api.Object)
 	if res := api.ResourceOf(obj); res != nil {
@@ -154,14 +157,15 @@ func (k *kubectl) shown(obj api.Object) api.Object {
 	return shown
 }
 
-// omitsTimestamps is the minor release from which a creationTimestamp that is not set is left out, not null.
+// omitsTimestampsSince is the first minor release that omits an unset creationTimestamp instead of printing null.
 const omitsTimestamps = 34
 
-// content is an object as the server writes it in the version that the user has named, or that the release shows.
+// toUnstructured converts an object to the form that the server returns, in the version that the user named or else the
+// release's default.
 func (k *kubectl) content(obj api.Object) *unstructured.Unstructured {
 	content := &unstructured.Unstructured{}
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(encode(k.shown(obj)), &content.Object); err != nil {
-		panic(err) // cannot fail: it was JSON
+		panic(err) // cannot fail: the input was just encoded as JSON
 	}
 	if _, written := obj.(*unstructured.Unstructured); !written && k.minor() < omitsTimestamps {
 		nullTimestamps(content.Object)
@@ -172,15 +176,15 @@ func (k *kubectl) content(obj api.Object) *unstructured.Unstructured {
 	return content
 }
 
-// unshape turns the content of a stored object into that of another version.
+// convertToVersion converts the content of a stored object to another API version, in place.
 func unshape(content map[string]any, gvk schema.GroupVersionKind) {
 	content["apiVersion"] = gvk.GroupVersion().String()
 	convert.Unshape(gvk.GroupVersion().String(), gvk.Kind, content)
 }
 
-// nullTimestamps writes what is not set as null, in all metadata of an object and of the templates in it.
+// nullTimestamps sets each missing creationTimestamp to null, in the metadata of an object and of its templates.
 func nullTimestamps(fields map[string]any) {
-	for name, value := range fields { // any order: each by itself
+	for name, value := range fields { // any order: each field is handled independently
 		inner, ok := value.(map[string]any)
 		if !ok {
 			continue
@@ -195,12 +199,12 @@ func nullTimestamps(fields map[string]any) {
 func encode(value any) []byte {
 	text, err := json.Marshal(value)
 	if err != nil {
-		panic(err) // cannot fail: API objects have a form in JSON
+		panic(err) // cannot fail: API objects are always serializable
 	}
 	return text
 }
 
-// encodeJSON returns an object with its apiVersion and kind, without managedFields.
+// encodeJSON returns the JSON of an object with its apiVersion and kind, and without managedFields.
 func encodeJSON(obj api.Object) json.RawMessage {
 	shown := obj.DeepCopyObject().(api.Object)
 	shown.SetManagedFields(nil)

@@ -59,7 +59,7 @@ func patchedText(before, after api.Object) string {
 	return "patched"
 }
 
-// readPatch checks the flags and returns the patch as JSON.
+// readPatch validates the flags and returns the patch type and the patch as JSON.
 func (k *kubectl) readPatch(args []string, dry dryRun) (types.PatchType, []byte, error) {
 	text, file := k.text("patch"), k.text("patch-file")
 	kind, known := patchKinds()[strings.ToLower(k.text("type"))]
@@ -89,7 +89,7 @@ func (k *kubectl) readPatch(args []string, dry dryRun) (types.PatchType, []byte,
 	return kind, patch, nil
 }
 
-// patchLocally patches an object as the server would, without it.
+// patchLocally applies a patch on the client, as the server would.
 func patchLocally(at *info, kind types.PatchType, patch []byte) (api.Object, error) {
 	obj, like := at.object, at.resource.New()
 	now := []byte(encodeJSON(obj))
@@ -112,7 +112,7 @@ func patchLocally(at *info, kind types.PatchType, patch []byte) (api.Object, err
 	return decodeAs(obj, next)
 }
 
-// patchKinds are the types of patches by their names in flags.
+// patchKinds maps the patch type names used in flags to their types.
 func patchKinds() map[string]types.PatchType {
 	return map[string]types.PatchType{"json": types.JSONPatchType, "merge": types.MergePatchType,
 		"strategic": types.StrategicMergePatchType}

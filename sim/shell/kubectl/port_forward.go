@@ -17,16 +17,17 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models kubectl port-forward (pkg/cmd/portforward and client-go tools/portforward, v0.36). It stays with the pod that
-// it has chosen, and notices its end only at the next request. Each request passes the API server and the kubelet.
-// Leaves out: what is not a GET, waiting for a pod (--pod-running-timeout), the idle time-out of four hours.
+// Models kubectl port-forward (pkg/cmd/portforward and client-go tools/portforward, v0.36). It stays bound to the pod
+// that it first chose, and notices the pod's termination only on the next request. Each request passes through the API
+// server and the kubelet. Leaves out: requests other than GET, waiting for a pod (--pod-running-timeout), and the
+// four-hour idle timeout.
 
-// forwarding is a kubectl that forwards ports.
+// portForwarder is the state of one kubectl port-forward.
 type forwarding struct {
 	*kubectl
 	pod     *corev1.Pod
-	sandbox string // the ID by which the runtime knows the pod
-	local   bool   // it listens on the loopback address only
+	sandbox string // the ID of the pod's sandbox in the container runtime
+	local   bool   // the ports listen only on the loopback address
 	lost    *sim.Future[struct{}]
 }
 
@@ -69,7 +70,7 @@ func runPortForward(k *kubectl, args []string) error {
 	return errors.New("lost connection to pod")
 }
 
-// forwardedPorts reads [LOCAL:]REMOTE. A local port 0 is one that the system chooses.
+// forwardedPorts parses [LOCAL:]REMOTE. A local port of 0 lets the system choose one.
 func forwardedPorts(arg string, obj api.Object, pod *corev1.Pod) (local, remote int, err error) {
 	here, there, both := strings.Cut(arg, ":")
 	if !both {
@@ -78,7 +79,7 @@ func forwardedPorts(arg string, obj api.Object, pod *corev1.Pod) (local, remote 
 	if there == "" {
 		return 0, 0, errors.New("remote port cannot be empty")
 	}
-	named := 0 // the number of the port that the argument names
+	named := 0 // the number of the Service or pod port that the argument names
 	if service, ok := obj.(*corev1.Service); ok {
 		named, remote, err = targetPort(service, pod, there)
 	} else {
@@ -95,7 +96,7 @@ func forwardedPorts(arg string, obj api.Object, pod *corev1.Pod) (local, remote 
 	return int(n), remote, nil
 }
 
-// podPort returns a TCP port of a pod, by its name or number.
+// podPort resolves a TCP port of a pod by name or number.
 func podPort(pod *corev1.Pod, name string) (int, error) {
 	number, notNumber := strconv.Atoi(name)
 	udp := false
@@ -121,7 +122,7 @@ func podPort(pod *corev1.Pod, name string) (int, error) {
 	return number, nil
 }
 
-// targetPort returns a TCP port of a Service, by its name or number, and the port of the pod to which it leads.
+// targetPort resolves a TCP port of a Service by name or number, and returns it with the pod port that it maps to.
 func targetPort(service *corev1.Service, pod *corev1.Pod, name string) (port, target int, err error) {
 	number, notNumber := strconv.Atoi(name)
 	err = fmt.Errorf("Service %s does not have a service port %s", service.Name, name)
@@ -145,13 +146,13 @@ func targetPort(service *corev1.Service, pod *corev1.Pod, name string) (port, ta
 	return 0, 0, err
 }
 
-// listen opens a local port, and reports whether that was possible.
+// listen opens a local port and reports whether it succeeded.
 func (f *forwarding) listen(local, remote int) bool {
 	if local == 0 {
-		const first, last = 32768, 60999 // net.ipv4.ip_local_port_range
+		const first, last = 32768, 60999 // the default of net.ipv4.ip_local_port_range
 		local = first + f.proc.Kernel().Rand("kubectl").IntN(last-first)
 	}
-	addresses, _ := f.flags.GetStringSlice("address") // cannot fail: the verb has the flag
+	addresses, _ := f.flags.GetStringSlice("address") // cannot fail: the command defines this flag
 	if len(addresses) == 0 {
 		addresses = []string{"localhost"}
 	}
@@ -181,7 +182,7 @@ func (f *forwarding) listen(local, remote int) bool {
 	return true
 }
 
-// forward passes one request on. From v1.23 on, an error ends the command.
+// forward relays one request to the pod. Since v1.23, an error terminates the command.
 func (f *forwarding) forward(p *sim.Proc, conn *hardware.Conn, call *hardware.Call, ports [2]int) {
 	options := url.Values{"sandbox": {f.sandbox}, "port": {strconv.Itoa(ports[1])}}
 	if get, ok := call.Request.(hardware.HTTPGet); ok {

@@ -10,13 +10,13 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models kubectl proxy (pkg/cmd/proxy and pkg/proxy, v0.36): a local port without TLS, whose requests go to the API
-// server with the credentials of the kubeconfig. Leaves out: watches, the filters of hosts and methods, static files.
+// Models kubectl proxy (pkg/cmd/proxy and pkg/proxy, v0.36): a local port without TLS that forwards requests to the API
+// server with the kubeconfig's credentials. Leaves out: watches, host and method filters, static files.
 
 func runProxy(k *kubectl, _ []string) error {
-	port, _ := k.flags.GetInt("port") // cannot fail: the verb has the flag
+	port, _ := k.flags.GetInt("port") // cannot fail: the command defines this flag
 	if port == 0 {
-		const first, last = 32768, 60999 // net.ipv4.ip_local_port_range
+		const first, last = 32768, 60999 // the default of net.ipv4.ip_local_port_range
 		port = first + k.proc.Kernel().Rand("kubectl").IntN(last-first)
 	}
 	address := k.text("address")
@@ -31,14 +31,14 @@ func runProxy(k *kubectl, _ []string) error {
 		return fmt.Errorf("listen tcp %s:%d: bind: address already in use", address, port)
 	}
 	k.Printf("Starting to serve on %s:%d\n", address, port)
-	_, _ = sim.NewFuture[struct{}]().Await(k.proc, sim.Forever) // until it is ended
+	_, _ = sim.NewFuture[struct{}]().Await(k.proc, sim.Forever) // block until the process is terminated
 	return nil
 }
 
 // rejectedPaths is the default of --reject-paths.
 var rejectedPaths = regexp.MustCompile(`^/api/.*/pods/.*/(exec|attach)`)
 
-// passOn sends a request to the API server as kubectl's own.
+// proxyRequest forwards a request to the API server with kubectl's own credentials.
 func (k *kubectl) passOn(call *hardware.Call) {
 	asked, ok := call.Request.(*api.Request)
 	if !ok || rejectedPaths.MatchString(controlplane.RequestPath(asked)) {

@@ -13,7 +13,7 @@ import (
 // Models kubectl apply --prune (pkg/cmd/apply/prune.go, pkg/util/prune/prune.go, v0.36): objects that were applied
 // earlier, match the selector and are no longer in any file are deleted.
 
-// pruned are the types that are looked at unless --prune-allowlist names others, those in namespaces first.
+// defaultPruneResources returns the resources that are pruned unless --prune-allowlist is given, namespaced ones first.
 func pruned() []*api.Resource {
 	return []*api.Resource{api.ConfigMaps, api.Endpoints, api.PersistentVolumeClaims, api.Pods, api.ReplicationControllers,
 		api.Secrets, api.Services, api.Jobs, api.CronJobs, api.Ingresses, api.DaemonSets, api.Deployments, api.ReplicaSets,
@@ -22,7 +22,7 @@ func pruned() []*api.Resource {
 
 func (a *applier) prune() error {
 	resources := pruned()
-	allowed, _ := a.flags.GetStringArray("prune-allowlist") // cannot fail: the verb has the flag
+	allowed, _ := a.flags.GetStringArray("prune-allowlist") // cannot fail: the command defines this flag
 	if len(allowed) > 0 {
 		resources = nil
 	}

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models kubectl get --raw (pkg/rawhttp, v0.36): the answer as the server wrote it. Leaves out: watches, and
-// what is neither a resource nor about the server's health, version or discovery.
+// Models kubectl get --raw (pkg/rawhttp, v0.36): printing the server's response unchanged. Leaves out: watches, and
+// paths other than resources, health, version and discovery.
 
 func (k *kubectl) raw(path string) error {
 	for _, absent := range [...]string{"/metrics", "/openapi", "/debug", "/logs"} {
@@ -37,7 +37,8 @@ func (k *kubectl) raw(path string) error {
 	return err
 }
 
-// Get returns the GET of a path for a client that is not kubectl, and what makes the answer's body.
+// NewGetRequest builds the API request for a GET of path, for clients other than kubectl. It also returns a function
+// that renders the response body.
 func Get(c *program.Call, path string) (*api.Request, func(*api.Response) string, error) {
 	k := &kubectl{Call: c}
 	k.served = k.installed()
@@ -50,10 +51,10 @@ func Get(c *program.Call, path string) (*api.Request, func(*api.Response) string
 	}, err
 }
 
-// body is an answer as the server writes it.
+// responseBody serializes a response as the API server would send it.
 func (k *kubectl) body(r *api.Request, resp *api.Response) []byte {
 	switch {
-	case r.Resource == nil, r.Verb == api.Get && resp.Object == nil: // a log, or a page behind a proxy
+	case r.Resource == nil, r.Verb == api.Get && resp.Object == nil: // a non-object response, such as a log or a proxied page
 		return []byte(resp.Body)
 	case r.Verb == api.Get:
 		return append(encode(k.contentFor(r, resp.Object)), '\n')
@@ -81,7 +82,7 @@ func (k *kubectl) body(r *api.Request, resp *api.Response) []byte {
 	}
 }
 
-// contentFor is an object as the server writes it in the version of the URL.
+// contentFor returns an object's content in the API version of the request's URL.
 func (k *kubectl) contentFor(r *api.Request, obj api.Object) map[string]any {
 	content := k.content(obj).Object
 	if r.View != nil && r.Subresource != "scale" {
@@ -90,8 +91,8 @@ func (k *kubectl) contentFor(r *api.Request, obj api.Object) map[string]any {
 	return content
 }
 
-// requestOf reads the path of a resource, as /api/v1/namespaces/default/pods/web-1 or /apis/apps/v1/deployments. A path
-// of no built-in resource asks for itself.
+// requestForPath converts a path such as /api/v1/namespaces/default/pods/web-1 or /apis/apps/v1/deployments to a
+// request. Any path that is not a built-in resource becomes a plain GET.
 func (k *kubectl) requestOf(method, path string) (*api.Request, error) {
 	asked, err := route.Parse(method, "/"+strings.TrimPrefix(path, "/"))
 	if err != nil {

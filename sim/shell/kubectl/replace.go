@@ -15,7 +15,7 @@ func runReplace(k *kubectl, _ []string) error {
 		return err
 	}
 	force := k.is("force")
-	grace, _ := k.flags.GetInt("grace-period") // cannot fail: the verb has the flag
+	grace, _ := k.flags.GetInt("grace-period") // cannot fail: the command defines this flag
 	switch {
 	case !k.has("filename") && !k.has("kustomize"):
 		return errors.New("must specify one of -f and -k")
@@ -47,14 +47,14 @@ func runReplace(k *kubectl, _ []string) error {
 	})
 }
 
-// replaceByForce deletes all objects, waits until they are gone, and creates them anew.
+// replaceByForce deletes all objects, waits until they are gone, and recreates them.
 func (k *kubectl) replaceByForce(list []document, problems []error, grace int) error {
-	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the verb has the flag
+	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if timeout == 0 {
 		timeout = 5 * time.Minute
 	}
 	if grace == 0 {
-		grace = 1 // as delete without --force
+		grace = 1 // 0 is raised to 1, as in kubectl delete without --force
 	}
 	x := &deleter{kubectl: k, grace: int64(grace)}
 	var old []*info
@@ -84,7 +84,7 @@ func (k *kubectl) replaceByForce(list []document, problems []error, grace int) e
 	})
 }
 
-// saveApplied writes into an object what it is, if --save-config says so or it has that already.
+// saveApplied updates the last-applied annotation if --save-config is set or the object already has one.
 func (k *kubectl) saveApplied(d *document) error {
 	if k.is("save-config") || d.object.GetAnnotations()[lastApplied] != "" {
 		return inFile("replacing", d.file, d.remember())

@@ -16,8 +16,7 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl rollout (pkg/cmd/rollout, pkg/polymorphichelpers, v0.36): pause, resume, restart here; status, history
-// and undo in files of their own.
+// Models kubectl rollout (pkg/cmd/rollout, pkg/polymorphichelpers, v0.36): pause, resume and restart.
 
 func runRollout(k *kubectl, args []string) error {
 	commands := map[string]func(k *kubectl, args []string) error{"status": rolloutStatus, "history": rolloutHistory,
@@ -33,7 +32,7 @@ func runRollout(k *kubectl, args []string) error {
 	if len(args) == 1 && !k.has("filename") {
 		return errors.New("required resource not specified")
 	}
-	if revision, _ := k.flags.GetInt64("revision"); revision < 0 { // cannot fail: the verb has the flag
+	if revision, _ := k.flags.GetInt64("revision"); revision < 0 { // subcommands without this flag get 0
 		return fmt.Errorf("revision must be a positive integer: %v", revision)
 	}
 	return run(k, args[1:])
@@ -94,7 +93,7 @@ func rolloutRestart(k *kubectl, args []string) error {
 	})
 }
 
-// rolloutChange changes what is named and says that it did.
+// rolloutChange applies change to each selected object and prints the result.
 func (k *kubectl) rolloutChange(args []string, done string, change func(api.Object) error) error {
 	found, err := k.readAll(args, true)
 	var problems []error
@@ -133,7 +132,8 @@ func (k *kubectl) rolloutOne(at *info, done string, change func(api.Object) erro
 	return k.say(sent, done, dryNone)
 }
 
-// readAll reads everything that arguments, files or selectors name; an error tells of what could not be read.
+// readAll fetches all objects that the arguments, files or selectors refer to. The error covers those that could not be
+// fetched.
 func (k *kubectl) readAll(args []string, byType bool) ([]*info, error) {
 	found, err := k.chosen(args, byType)
 	if err != nil && len(found) == 0 {

@@ -22,14 +22,14 @@ import (
 )
 
 // Models kubectl rollout history and undo (pkg/cmd/rollout, pkg/polymorphichelpers/history.go and rollback.go, v0.36):
-// a Deployment's revisions are its ReplicaSets, those of the others are ControllerRevisions.
+// a Deployment's revisions are its ReplicaSets, and those of other workloads are ControllerRevisions.
 
-// revision is one of a workload's revisions.
+// revision is one entry in a workload's rollout history.
 type revision struct {
 	number   int64
 	cause    string
 	template *corev1.PodTemplateSpec
-	object   api.Object // ReplicaSet or ControllerRevision
+	object   api.Object // the ReplicaSet or ControllerRevision that stores the revision
 }
 
 const revisionAnnotation = "deployment.kubernetes.io/revision"
@@ -38,7 +38,7 @@ func revisionOf(obj api.Object) (int64, error) {
 	return strconv.ParseInt(obj.GetAnnotations()[revisionAnnotation], 10, 64)
 }
 
-// revisions reads the revisions of a workload, oldest first; what: "history viewer", "rollbacker", for errors.
+// revisions fetches the revisions of a workload, oldest first.
 func (k *kubectl) revisions(at *info) ([]revision, error) {
 	held := api.ControllerRevisions
 	selector := podSelectorOf(at.object)
@@ -91,7 +91,7 @@ func podSelectorOf(obj api.Object) *metav1.LabelSelector {
 	return nil
 }
 
-// templateAt returns the template that a set had at a revision.
+// templateAt returns the pod template that a DaemonSet or StatefulSet had at the given revision.
 func templateAt(obj api.Object, r *appsv1.ControllerRevision) (*corev1.PodTemplateSpec, error) {
 	text, err := strategicpatch.StrategicMergePatch(encodeJSON(obj), r.Data.Raw, obj)
 	if err != nil {
@@ -104,7 +104,7 @@ func templateAt(obj api.Object, r *appsv1.ControllerRevision) (*corev1.PodTempla
 	return templateOf(then), nil
 }
 
-// templateOf returns the template of a workload's pods; nil if it has none.
+// templateOf returns a workload's pod template, or nil if it has none.
 func templateOf(obj api.Object) *corev1.PodTemplateSpec {
 	switch obj := obj.(type) {
 	case *appsv1.Deployment:
@@ -124,7 +124,7 @@ func hasHistory(at *info) bool {
 }
 
 func rolloutHistory(k *kubectl, args []string) error {
-	number, _ := k.flags.GetInt64("revision") // cannot fail: the verb has the flag
+	number, _ := k.flags.GetInt64("revision") // cannot fail: the command defines this flag
 	_, err := k.visit(args, true, func(at *info) error {
 		if !hasHistory(at) {
 			return fmt.Errorf("no history viewer has been implemented for %q", at.resource.GVK.GroupKind())
@@ -148,8 +148,8 @@ func rolloutHistory(k *kubectl, args []string) error {
 	return err
 }
 
-// explained is the template as a history shows it: that of a ReplicaSet has the cause of its change among its
-// annotations (DeploymentHistoryViewer).
+// templateForHistory returns the template as rollout history shows it. For a ReplicaSet, the change cause is added as
+// an annotation (DeploymentHistoryViewer).
 func (r *revision) explained() *corev1.PodTemplateSpec {
 	if _, ofDeployment := r.object.(*appsv1.ReplicaSet); !ofDeployment || r.cause == "" {
 		return r.template
@@ -159,7 +159,7 @@ func (r *revision) explained() *corev1.PodTemplateSpec {
 	return t
 }
 
-// printRevisions writes all revisions, or one, in the format of -o.
+// printRevisions prints the given revision, or all if number is 0, in the format selected by -o.
 func (k *kubectl) printRevisions(all []revision, number int64) error {
 	printer, err := k.format().Printer()
 	for _, r := range all {
@@ -175,7 +175,7 @@ func revisionTable(all []revision) string {
 		return "No rollout history found."
 	}
 	var text bytes.Buffer
-	w := tabwriter.NewWriter(&text, 0, 8, 2, ' ', 0) // history.go tabbedString
+	w := tabwriter.NewWriter(&text, 0, 8, 2, ' ', 0) // the settings of tabbedString in kubectl's history.go
 	fmt.Fprintf(w, "REVISION\tCHANGE-CAUSE\n")
 	for _, r := range all {
 		cause := r.cause
@@ -193,7 +193,7 @@ func rolloutUndo(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	to, _ := k.flags.GetInt64("to-revision") // cannot fail: the verb has the flag
+	to, _ := k.flags.GetInt64("to-revision") // cannot fail: the command defines this flag
 	_, err = k.visit(args, true, func(at *info) error {
 		if _, applied := at.object.GetAnnotations()[lastApplied]; applied && k.minor() >= 36 {
 			k.Failf(0, "Warning: resource %s/%s was previously managed with 'kubectl apply'. Rolling back will not update the "+
@@ -212,7 +212,7 @@ func rolloutUndo(k *kubectl, args []string) error {
 	return err
 }
 
-// rollBack gives a workload the template of a revision, 0 being the one before the last.
+// rollBack restores a workload's template from revision to, where 0 means the previous revision.
 func (k *kubectl) rollBack(at *info, to int64, dry dryRun) (done string, err error) {
 	all, err := k.revisions(at)
 	if err != nil {
@@ -254,7 +254,7 @@ func (k *kubectl) rollBack(at *info, to int64, dry dryRun) (done string, err err
 	return "rolled back", nil
 }
 
-// sameTemplate compares templates without the hash that the controller adds.
+// sameTemplate reports whether two pod templates are equal, ignoring the pod-template-hash label.
 func sameTemplate(a, b *corev1.PodTemplateSpec) bool {
 	a, b = withoutHash(a), withoutHash(b)
 	return apiequality.Semantic.DeepEqual(a, b)
@@ -266,7 +266,8 @@ func withoutHash(t *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 	return t
 }
 
-// deploymentPatch restores the template and the annotations of a revision. What the controller and apply write stays.
+// deploymentPatch returns a patch that restores a revision's template and annotations. The annotations managed by the
+// controller and by apply are preserved.
 func deploymentPatch(d *appsv1.Deployment, r *revision) []byte {
 	annotations := map[string]string{}
 	kept := []string{lastApplied, revisionAnnotation, "deployment.kubernetes.io/revision-history",
@@ -283,7 +284,7 @@ func deploymentPatch(d *appsv1.Deployment, r *revision) []byte {
 		{"op": "replace", "path": "/metadata/annotations", "value": annotations},
 	})
 	if err != nil {
-		panic(err) // cannot fail: API objects have a form in JSON
+		panic(err) // cannot fail: API objects are always serializable
 	}
 	return patch
 }

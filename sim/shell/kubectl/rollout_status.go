@@ -9,12 +9,12 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl rollout status (pkg/cmd/rollout/rollout_status.go, pkg/polymorphichelpers/rollout_status.go, v0.36): a
-// line for each state of the object until its rollout is done.
+// Models kubectl rollout status (pkg/cmd/rollout/rollout_status.go, pkg/polymorphichelpers/rollout_status.go, v0.36):
+// it prints a line for each state of the object until the rollout completes.
 
 func rolloutStatus(k *kubectl, args []string) error {
-	revision, _ := k.flags.GetInt64("revision")  // cannot fail: the verb has the flag
-	timeout, _ := k.flags.GetDuration("timeout") // cannot fail
+	revision, _ := k.flags.GetInt64("revision")  // cannot fail: the command defines this flag
+	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	visited, err := k.visit(args, true, func(at *info) error {
 		switch at.resource {
 		case api.Deployments, api.DaemonSets, api.StatefulSets:
@@ -37,7 +37,7 @@ func rolloutStatus(k *kubectl, args []string) error {
 	return err
 }
 
-// rolloutState says how far a rollout is.
+// rolloutState returns the status message of a workload's rollout and whether it is complete.
 func rolloutState(obj api.Object, revision int64) (text string, done bool, err error) {
 	switch obj := obj.(type) {
 	case *appsv1.Deployment:

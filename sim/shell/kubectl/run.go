@@ -19,8 +19,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl run (pkg/cmd/run/run.go, pkg/generate/versioned/run.go, v0.36; up to v1.17 it makes a Deployment, or a
-// Job with --restart=OnFailure). Leaves out: attaching to what is no pod.
+// Models kubectl run (pkg/cmd/run/run.go, pkg/generate/versioned/run.go, v0.36; up to v1.17 it creates a Deployment, or
+// a Job with --restart=OnFailure). Leaves out: attaching to objects other than pods.
 
 func runRun(k *kubectl, args []string) error {
 	dry, err := k.dryRun()
@@ -47,7 +47,7 @@ func runRun(k *kubectl, args []string) error {
 	if err := k.make(obj, "", dry); err != nil || !k.is("expose") {
 		return err
 	}
-	port, _ := strconv.Atoi(k.text("port")) // was parsed before
+	port, _ := strconv.Atoi(k.text("port")) // cannot fail: podToRun has validated the port
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: args[0]}}
 	service.Spec.Selector = pod.Labels
 	service.Spec.Ports = []corev1.ServicePort{{Port: int32(port), TargetPort: intstr.FromInt32(int32(port)),
@@ -55,7 +55,7 @@ func runRun(k *kubectl, args []string) error {
 	return k.make(service, "", dry)
 }
 
-// runAttached makes a pod and stays with it until it ends, or its shell is left.
+// runAttached creates a pod and stays attached until the pod terminates or the user exits its shell.
 func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 	pod, ok := obj.(*corev1.Pod)
 	if !ok {
@@ -65,7 +65,7 @@ func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 		pod.Namespace = k.namespace
 	}
 	silent := k.Stdout
-	k.Stdout = io.Discard // it says nothing of a pod that it shows
+	k.Stdout = io.Discard // kubectl does not print "created" for a pod that it attaches to
 	err := k.make(pod, "", dry)
 	k.Stdout = silent
 	if err != nil {
@@ -87,9 +87,10 @@ func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 	return err
 }
 
-// exitOf waits until a pod that runs once has ended; its error has the exit status of the pod's container.
+// waitForPodExit waits until a run-once pod terminates. If the pod failed, the error carries its container's exit
+// status.
 func (k *kubectl) exitOf(pod *corev1.Pod) (err error) {
-	const within, pause = time.Minute, 200 * time.Millisecond // --pod-running-timeout
+	const within, pause = time.Minute, 200 * time.Millisecond // the timeout is the default of --pod-running-timeout
 	for deadline := k.proc.Now().Add(within); k.proc.Now() < deadline; k.proc.Sleep(pause) {
 		if pod, err = k.again(pod); err != nil || pod.Status.Phase == corev1.PodSucceeded {
 			return err
@@ -151,7 +152,7 @@ func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 			return nil, err
 		}
 	}
-	notes, _ := k.flags.GetStringArray("annotations") // cannot fail: the verb has the flag
+	notes, _ := k.flags.GetStringArray("annotations") // cannot fail: the command defines this flag
 	for _, note := range notes {
 		if pod.Annotations == nil {
 			pod.Annotations = map[string]string{}
@@ -173,7 +174,7 @@ func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 		yes := true
 		c.SecurityContext = &corev1.SecurityContext{Privileged: &yes}
 	}
-	vars, _ := k.flags.GetStringArray("env") // cannot fail
+	vars, _ := k.flags.GetStringArray("env") // cannot fail: the command defines this flag
 	for _, text := range vars {
 		key, value, ok := strings.Cut(text, "=")
 		if !ok || key == "" || len(validation.IsEnvVarName(key)) > 0 {
@@ -193,8 +194,8 @@ func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 	return pod, nil
 }
 
-// workloadFor makes what kubectl run made up to v1.17: a Deployment, with --restart=OnFailure a Job, with Never
-// the pod.
+// workloadFor returns the object that kubectl run created up to v1.17: a Deployment, a Job with --restart=OnFailure, or
+// the pod itself with --restart=Never.
 func (k *kubectl) workloadFor(pod *corev1.Pod) api.Object {
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels}, Spec: pod.Spec}
 	meta := metav1.ObjectMeta{Name: pod.Name, Labels: pod.Labels}
@@ -210,7 +211,7 @@ func (k *kubectl) workloadFor(pod *corev1.Pod) api.Object {
 		generator = "job/v1"
 		obj = &batchv1.Job{ObjectMeta: meta, Spec: batchv1.JobSpec{Template: template}}
 	default:
-		replicas, _ := k.flags.GetInt32("replicas") // cannot fail: these releases have the flag
+		replicas, _ := k.flags.GetInt32("replicas") // cannot fail: these releases define the flag
 		obj = &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: &replicas, Template: template,
 			Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}}}
 	}

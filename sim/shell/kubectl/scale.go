@@ -25,8 +25,8 @@ func runScale(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	replicas, _ := k.flags.GetInt("replicas")         // cannot fail: the verb has the flag
-	expected, _ := k.flags.GetInt("current-replicas") // cannot fail
+	replicas, _ := k.flags.GetInt("replicas")         // cannot fail: the command defines this flag
+	expected, _ := k.flags.GetInt("current-replicas") // cannot fail: the command defines this flag
 	switch {
 	case replicas < 0:
 		return errors.New("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
@@ -71,7 +71,7 @@ func (k *kubectl) scale(at *info, replicas, expected int, dry dryRun) error {
 		return err
 	}
 	k.recordAfter(at, dry)
-	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the verb has the flag
+	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if timeout != 0 && dry == dryNone {
 		if err := k.awaitReplicas(at, int32(replicas), k.within(timeout)); err != nil {
 			return err
@@ -80,7 +80,7 @@ func (k *kubectl) scale(at *info, replicas, expected int, dry dryRun) error {
 	return k.say(at.object, "scaled", dry)
 }
 
-// awaitReplicas waits until the object reports as many pods as are wanted.
+// awaitReplicas waits until the object's status reports the given number of replicas.
 func (k *kubectl) awaitReplicas(at *info, replicas int32, deadline sim.Time) error {
 	f := following{kubectl: k, at: at, deadline: deadline, see: func(e api.WatchEvent) (bool, error) {
 		if e.Type == api.Deleted {
@@ -96,7 +96,7 @@ func (k *kubectl) awaitReplicas(at *info, replicas int32, deadline sim.Time) err
 func replicasOf(r *api.Resource, obj api.Object) int32 {
 	switch obj := obj.(type) {
 	case *unstructured.Unstructured:
-		replicas, _, _ := unstructured.NestedInt64(obj.Object, r.ReplicasPath()...) // 0 if it has none
+		replicas, _, _ := unstructured.NestedInt64(obj.Object, r.ReplicasPath()...) // a missing field yields 0
 		return int32(replicas)
 	case *appsv1.Deployment:
 		return ptr.Deref(obj.Spec.Replicas, 0)

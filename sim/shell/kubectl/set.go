@@ -18,10 +18,9 @@ import (
 	"ksim/sim/api"
 )
 
-// Models kubectl set image, resources, serviceaccount (pkg/cmd/set, v0.36); set env, set selector and set subject
-// are in files of their own.
+// Models kubectl set image, resources, serviceaccount (pkg/cmd/set, v0.36).
 
-// setter is one execution of set.
+// setter is the state of one kubectl set.
 type setter struct {
 	*kubectl
 	dry      dryRun
@@ -29,7 +28,7 @@ type setter struct {
 	problems []error
 }
 
-// setting is a subcommand of set.
+// setSubcommand adapts a setter method to a command function.
 func setting(change func(s *setter, args []string) error) action {
 	return func(k *kubectl, args []string) error {
 		dry, err := k.dryRun()
@@ -43,7 +42,7 @@ func setting(change func(s *setter, args []string) error) action {
 var errLocal = errors.New("error: you must specify resources by --filename when --local is set.\n" +
 	"Example resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'")
 
-// find reads what is to be changed.
+// loadTargets fetches the objects to change.
 func (s *setter) find(resources []string) error {
 	if s.is("local") && len(resources) > 0 {
 		return errLocal
@@ -93,7 +92,7 @@ func (s *setter) image(args []string) error {
 	})
 }
 
-// containersOf returns the containers, init containers too, whose names match a pattern with *.
+// containersOf returns the containers and init containers whose names match a glob pattern.
 func containersOf(spec *corev1.PodSpec, pattern string) []*corev1.Container {
 	var matching []*corev1.Container
 	for _, list := range [...][]corev1.Container{spec.Containers, spec.InitContainers} {
@@ -145,13 +144,13 @@ func merged(old, more corev1.ResourceList) corev1.ResourceList {
 	if old == nil {
 		old = corev1.ResourceList{}
 	}
-	for name, amount := range more { // any order: each name by itself
+	for name, amount := range more { // any order: each resource is set independently
 		old[name] = amount
 	}
 	return old
 }
 
-// resourceList reads cpu=100m,memory=256Mi.
+// parseResourceList parses a list such as cpu=100m,memory=256Mi.
 func resourceList(text string) (corev1.ResourceList, error) {
 	if text == "" {
 		return nil, nil
@@ -185,7 +184,7 @@ func (s *setter) serviceAccount(args []string) error {
 	})
 }
 
-// change changes the pods' spec in everything that was found.
+// updatePodSpecs applies change to the pod spec of each selected object and sends the patches.
 func (s *setter) change(done, what string, change func(api.Object, *corev1.PodSpec) error) error {
 	for _, at := range s.found {
 		next := at.object.DeepCopyObject().(api.Object)
@@ -205,8 +204,8 @@ func (s *setter) change(done, what string, change func(api.Object, *corev1.PodSp
 	return utilerrors.NewAggregate(s.problems)
 }
 
-// send patches an object that was changed; what: named before an error; "": the error
-// stands alone, and what is as it was is patched too.
+// send patches a changed object. what describes the change in error messages. If it is "", errors are returned as is
+// and the patch is sent even if it is empty.
 func (s *setter) send(at *info, next api.Object, done, what string) error {
 	s.record(next)
 	patch, err := strategicpatch.CreateTwoWayMergePatch(encodeJSON(at.object), encodeJSON(next), next)
@@ -226,7 +225,7 @@ func (s *setter) send(at *info, next api.Object, done, what string) error {
 	return s.say(sent, done, s.dry)
 }
 
-// podSpecOf returns the spec of a pod or of the pods that an object makes; nil if it makes none.
+// podSpecOf returns the spec of a pod or of an object's pod template, or nil if there is none.
 func podSpecOf(obj api.Object) *corev1.PodSpec {
 	switch obj := obj.(type) {
 	case *corev1.Pod:

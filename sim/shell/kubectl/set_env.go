@@ -23,7 +23,7 @@ func (s *setter) env(args []string) error {
 			return fmt.Errorf("all resources must be specified before environment changes: %s", strings.Join(args, " "))
 		}
 	}
-	more, _ := s.flags.GetStringArray("env") // cannot fail: the verb has the flag
+	more, _ := s.flags.GetStringArray("env") // cannot fail: the command defines this flag
 	vars, removed, err := s.parseEnv(append(more, pairs...))
 	switch {
 	case err != nil:
@@ -57,7 +57,7 @@ func (s *setter) env(args []string) error {
 		return err
 	}
 	if s.is("list") {
-		s.dry = dryClient // nothing is sent
+		s.dry = dryClient // --list must not modify anything
 	}
 	return s.change("env updated", "env update to pod template:", func(obj api.Object, spec *corev1.PodSpec) error {
 		return s.setEnv(obj, spec, vars, removed)
@@ -68,7 +68,7 @@ func isEnv(arg string) bool {
 	return strings.Contains(arg, "=") || strings.HasSuffix(arg, "-") && arg != "-" || arg == "-"
 }
 
-// parseEnv reads NAME=VALUE and NAME-.
+// parseEnv parses NAME=VALUE and NAME- arguments.
 func (s *setter) parseEnv(pairs []string) (vars []corev1.EnvVar, removed []string, err error) {
 	for _, pair := range pairs {
 		name, value, sets := strings.Cut(pair, "=")
@@ -91,9 +91,9 @@ func (s *setter) parseEnv(pairs []string) (vars []corev1.EnvVar, removed []strin
 	return vars, removed, nil
 }
 
-// envFrom makes a variable of each key of a ConfigMap or Secret.
+// envFrom returns an environment variable that references each key of a ConfigMap or Secret.
 func (s *setter) envFrom(obj api.Object) ([]corev1.EnvVar, error) {
-	wanted, _ := s.flags.GetStringSlice("keys") // cannot fail
+	wanted, _ := s.flags.GetStringSlice("keys") // cannot fail: the command defines this flag
 	ref := corev1.LocalObjectReference{Name: obj.GetName()}
 	var keys []string
 	source := func(key string) *corev1.EnvVarSource {
@@ -141,7 +141,7 @@ func (s *setter) setEnv(obj api.Object, spec *corev1.PodSpec, vars []corev1.EnvV
 	return nil
 }
 
-// updatedEnv replaces variables where they stand, removes some and adds the others at the end.
+// updatedEnv replaces existing variables in place, drops the removed ones and appends the new ones.
 func updatedEnv(old, vars []corev1.EnvVar, removed []string) []corev1.EnvVar {
 	var next []corev1.EnvVar
 	done := slices.Clone(removed)

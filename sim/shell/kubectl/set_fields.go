@@ -85,9 +85,10 @@ func (s *setter) subject(args []string) error {
 	return utilerrors.NewAggregate(s.problems)
 }
 
-// subjectsToAdd are those of the flags: each once, by name; an account without a namespace is of this one.
+// subjectsToAdd returns the subjects given by the flags, sorted and without duplicates. A ServiceAccount without a
+// namespace defaults to the current one.
 func (k *kubectl) subjectsToAdd() ([]rbacv1.Subject, error) {
-	accounts, _ := k.flags.GetStringArray("serviceaccount") // cannot fail: the subcommand has the flag
+	accounts, _ := k.flags.GetStringArray("serviceaccount") // cannot fail: the command defines this flag
 	for i, account := range accounts {
 		if strings.HasPrefix(account, ":") {
 			accounts[i] = k.namespace + account
@@ -107,7 +108,7 @@ func (k *kubectl) subjectsToAdd() ([]rbacv1.Subject, error) {
 	return slices.Compact(subjects), err
 }
 
-// subjectsOf are who has the role of a binding; nil: the object is none.
+// subjectsOf returns a pointer to the subjects of a RoleBinding or ClusterRoleBinding, or nil for any other object.
 func subjectsOf(obj api.Object) *[]rbacv1.Subject {
 	switch obj := obj.(type) {
 	case *rbacv1.RoleBinding:

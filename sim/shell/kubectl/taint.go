@@ -17,7 +17,7 @@ import (
 
 // Models kubectl taint (pkg/cmd/taint, v0.36).
 
-// tainting is what taint does to each node.
+// taintChange holds the taints that kubectl taint adds to and removes from each node.
 type tainting struct {
 	add, remove []corev1.Taint
 	overwrite   bool
@@ -103,7 +103,7 @@ func (k *kubectl) checkTaint(resources []string, t *tainting) error {
 	return nil
 }
 
-// parseTaints reads KEY=VALUE:EFFECT, KEY:EFFECT, KEY:EFFECT- and KEY-.
+// parseTaints parses KEY=VALUE:EFFECT, KEY:EFFECT, KEY:EFFECT- and KEY-.
 func parseTaints(specs []string) (*tainting, error) {
 	t := &tainting{}
 	for _, spec := range specs {
@@ -154,7 +154,7 @@ func parseTaint(spec string) (corev1.Taint, error) {
 	return taint, nil
 }
 
-// change gives a node its new taints and returns what is said of that.
+// apply updates a node's taints and returns the operation to print, such as "tainted".
 func (t *tainting) change(node *corev1.Node) (done string, err error) {
 	var existing []string
 	taints := slices.Clone(t.add)

@@ -16,7 +16,7 @@ import (
 	"ksim/sim/shell/kubectl/output"
 )
 
-// Models kubectl top (pkg/cmd/top, pkg/metricsutil, v0.36): what the metrics API reports. Leaves out: swap.
+// Models kubectl top (pkg/cmd/top, pkg/metricsutil, v0.36): displaying data from the metrics API. Leaves out: swap.
 
 func runTop(k *kubectl, args []string) error {
 	if len(args) == 0 {
@@ -47,7 +47,8 @@ func runTop(k *kubectl, args []string) error {
 	return top(strings.Join(args[1:], ""))
 }
 
-// measure asks the metrics API. kubectl finds in discovery whether there is one; here the status of the answer tells.
+// queryMetrics queries the metrics API. The real kubectl detects a missing API through discovery; ksim infers it from
+// the response status.
 func (k *kubectl) measure(q metrics.Query) ([]metrics.Metrics, error) {
 	absent := false
 	found, err := q.Get(func(r *api.Request) (*api.Response, error) {
@@ -61,11 +62,11 @@ func (k *kubectl) measure(q metrics.Query) ([]metrics.Metrics, error) {
 	return found, err
 }
 
-// consumption is a row of the table: what a node, a pod or a container uses.
+// usageRow is a row of kubectl top: the resource usage of a node, pod or container.
 type consumption struct {
-	names        string // its first cells
+	names        string // the leading name cells, separated by tabs
 	milli, bytes int64
-	parts        []consumption // the containers of a pod
+	parts        []consumption // for a pod, the rows of its containers
 }
 
 func consumed(names string, usage corev1.ResourceList) consumption {
@@ -186,7 +187,7 @@ func (k *kubectl) topPods(name string) error {
 	return nil
 }
 
-// noPodMetrics says why an answer is empty (verifyEmptyMetrics).
+// noPodMetrics reports why the metrics API returned no pods (verifyEmptyMetrics).
 func (k *kubectl) noPodMetrics() error {
 	byLabel, byField, err := k.selectors()
 	if err != nil {
@@ -206,8 +207,8 @@ func (k *kubectl) noPodMetrics() error {
 	return nil
 }
 
-// ofMetrics returns the resource of the metrics API that a word of kubectl get names, such as podmetrics or
-// nodes.metrics.k8s.io; nil: it names none, or the cluster has no such API.
+// metricsResource returns the metrics API resource that a kubectl get argument names, such as podmetrics or
+// nodes.metrics.k8s.io. It returns nil if there is no match or the cluster has no metrics API.
 func (k *kubectl) ofMetrics(plain, group string) *api.Resource {
 	for _, of := range [...]*api.Resource{api.Pods, api.Nodes} {
 		gvk := schema.FromAPIVersionAndKind(metrics.GroupVersion, of.GVK.Kind+"Metrics")
@@ -223,7 +224,7 @@ func (k *kubectl) ofMetrics(plain, group string) *api.Resource {
 	return nil
 }
 
-// findMetrics is find for a resource of the metrics API.
+// fetchMetrics implements fetchTarget for resources of the metrics API.
 func (k *kubectl) findMetrics(t target) (group, error) {
 	table, err := metrics.Query{Resource: t.resource.Plural, Namespace: k.scopeOf(t.resource), Name: t.name,
 		Labels: k.text("selector"), Fields: k.text("field-selector")}.Table(k.do)

@@ -12,12 +12,12 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// Models what kubectl finds out by discovery (client-go restmapper, discovery, v0.36): which types the server has, by
-// all their names. Leaves out: the requests of discovery and their cache on disk.
+// Models what kubectl learns through discovery (client-go restmapper, discovery, v0.36): the server's resource types
+// and all their names. Leaves out: the actual discovery requests.
 
-// release is that of the server: of the one that has answered, else of the one that kubectl remembers, else of the
-// cluster as it was installed. What servers decide follows it: types, their versions, tables. What kubectl decides
-// follows own.
+// serverRelease returns the release of the server that last responded, falling back to the discovery cache and then to
+// the cluster's initial release. It determines server-side behavior such as types, versions and tables. Client-side
+// behavior follows clientRelease.
 func (k *kubectl) release() *api.Release {
 	if k.served == nil {
 		k.served = k.remembered()
@@ -28,30 +28,31 @@ func (k *kubectl) release() *api.Release {
 	return k.served
 }
 
-// installed is the release that the cluster began with.
+// initialRelease returns the release with which the cluster was created.
 func (k *kubectl) installed() *api.Release {
 	release, err := api.ParseRelease(admin.Of(k.Env).Spec().Kubernetes)
 	if err != nil {
-		panic(err) // cannot fail: the cluster was made with it
+		panic(err) // cannot fail: the cluster was created with this release
 	}
 	return release
 }
 
-// renewed asks the server anew which types it has, because one was not found, and reports whether that has changed.
+// refreshDiscovery repeats discovery after a type was not found, and reports whether the server's minor release has
+// changed.
 func (k *kubectl) renewed() bool {
 	before := k.release().Minor
 	_, err := k.do(&api.Request{Verb: api.Get, Path: "/version"})
 	return err == nil && k.release().Minor != before
 }
 
-// IsRelease reports whether a program's name means kubectl of another release than the cluster's: kubectl-1.32.
+// IsVersionedName reports whether a program name, such as kubectl-1.32, selects a specific kubectl release.
 func IsRelease(name string) bool {
 	version, found := strings.CutPrefix(name, "kubectl-")
 	_, err := api.ParseRelease(version)
 	return found && err == nil
 }
 
-// own is the release of kubectl itself: that of its name, else of the machine's package.
+// clientRelease returns kubectl's own release, taken from the program name or else from the machine's package.
 func (k *kubectl) own() *api.Release {
 	if k.program == nil {
 		version, _ := strings.CutPrefix(k.Args[0], "kubectl-")
@@ -66,7 +67,7 @@ func (k *kubectl) own() *api.Release {
 
 func (k *kubectl) minor() int { return k.own().Minor }
 
-// custom asks the server, once, which kinds CustomResourceDefinitions make.
+// customResources returns the resources defined by CustomResourceDefinitions, fetching them on first use.
 func (k *kubectl) custom() ([]*api.Resource, error) {
 	if !k.asked {
 		made, err := api.CustomResources(k.proc, k.client)
@@ -78,7 +79,7 @@ func (k *kubectl) custom() ([]*api.Resource, error) {
 	return k.made, nil
 }
 
-// mapping returns what a kind in a version means to the server; nil: it has no such kind.
+// mapping returns the server's mapping for a group, version and kind, or nil if the server does not serve it.
 func (k *kubectl) mapping(gvk schema.GroupVersionKind) (*api.Mapping, error) {
 	if m := k.release().Mapping(gvk); m != nil {
 		return m, nil
@@ -93,7 +94,7 @@ func (k *kubectl) mapping(gvk schema.GroupVersionKind) (*api.Mapping, error) {
 	return k.release().Mapping(gvk), nil
 }
 
-// resourceOf returns the resource that a user's word means.
+// resourceOf resolves a resource name, short name or kind as typed by the user.
 func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 	k.mapped = true
 	plain, group, dotted := strings.Cut(strings.ToLower(word), ".")
@@ -105,7 +106,7 @@ func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 		return nil, err
 	}
 	version, ofVersion, _ := strings.Cut(group, ".")
-	for _, short := range [...]bool{false, true} { // short names only for what nothing is called in full
+	for _, short := range [...]bool{false, true} { // full names take precedence over short names
 		for _, res := range custom {
 			called := res.Plural == plain || res.Singular == plain
 			if short {
@@ -129,8 +130,9 @@ func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 	return nil, noSuchType(plain)
 }
 
-// inVersion returns the built-in resource of a word that names a version or another group, such as hpa.v1.autoscaling
-// or events.events.k8s.io; nil: it is no such word. From then on, kubectl uses that version of the resource.
+// resourceInVersion resolves a built-in resource name qualified with a version or another group, such as
+// hpa.v1.autoscaling or events.events.k8s.io. It returns nil for any other name. On a match, kubectl uses that version
+// for the rest of the command.
 func (k *kubectl) inVersion(plain, group string) *api.Resource {
 	res := k.release().ResourceFor(plain)
 	if res == nil || group == "" {
@@ -146,7 +148,7 @@ func (k *kubectl) inVersion(plain, group string) *api.Resource {
 	return nil
 }
 
-// versionOf returns the version of a resource that the user has named; nil: they have named none.
+// versionOf returns the version of a resource that the user named explicitly, or nil.
 func (k *kubectl) versionOf(res *api.Resource) *api.Mapping {
 	if i := slices.IndexFunc(k.versions, func(m *api.Mapping) bool { return m.Resource == res }); i >= 0 {
 		return k.versions[i]
@@ -154,10 +156,10 @@ func (k *kubectl) versionOf(res *api.Resource) *api.Mapping {
 	return nil
 }
 
-// noSuchType is the error of a word that means no type (cli-runtime pkg/resource/builder.go).
+// noSuchType returns the error for an unknown resource type (cli-runtime pkg/resource/builder.go).
 func noSuchType(word string) error { return usagef("the server doesn't have a resource type %q", word) }
 
-// resourcesIn returns the resources of a category, as `all`; none: it is no category.
+// resourcesIn returns the resources in a category such as "all". The result is empty if the name is not a category.
 func (k *kubectl) resourcesIn(category string) ([]*api.Resource, error) {
 	k.mapped = true
 	var in []*api.Resource
@@ -181,7 +183,7 @@ func (k *kubectl) resourcesIn(category string) ([]*api.Resource, error) {
 	return in, err
 }
 
-// typeName writes a resource's type as kubectl does in results: pod, deployment.apps.
+// typeName returns a resource's type as kubectl prints it in results, such as pod or deployment.apps.
 func typeName(res *api.Resource) string {
 	if res.GVK.Group == "" {
 		return res.Singular
@@ -189,14 +191,14 @@ func typeName(res *api.Resource) string {
 	return res.Singular + "." + res.GVK.Group
 }
 
-// target is an object, or all of a type (Name "").
+// resourceTarget refers to one object or, if name is "", to all objects of a resource.
 type target struct {
 	resource  *api.Resource
 	name      string
-	namespace string // "": that of the command
+	namespace string // "" means the command's namespace
 }
 
-// targets reads TYPE NAME..., TYPE/NAME..., TYPE,TYPE.
+// parseTargets parses arguments of the forms TYPE NAME..., TYPE/NAME... and TYPE,TYPE.
 func (k *kubectl) targets(args []string) ([]target, error) {
 	var list []target
 	if slices.ContainsFunc(args, func(a string) bool { return strings.Contains(a, "/") }) {

@@ -11,29 +11,29 @@ import (
 	"ksim/sim/api"
 )
 
-// Models how kubectl follows one object (client-go tools/watch/until.go UntilWithSync, v0.36): a list, then a watch,
-// and both again when the watch ends. Leaves out: the growing pauses between lists that fail.
+// Models how kubectl waits on one object (client-go tools/watch/until.go UntilWithSync, v0.36): a list followed by a
+// watch, repeated whenever the watch ends. Leaves out: the exponential backoff between failed lists.
 
-// errTimedOut is what waits end with that take too long (apimachinery pkg/util/wait).
+// errTimedOut is returned when a wait exceeds its deadline (apimachinery pkg/util/wait).
 var errTimedOut = errors.New("timed out waiting for the condition")
 
-// relistPause is the shortest pause before a list that follows a broken watch (client-go tools/cache/reflector.go).
+// relistDelay is the minimum delay before listing again after a watch ends (client-go tools/cache/reflector.go).
 const relistPause = 800 * time.Millisecond
 
-// never is a deadline that does not come.
+// noDeadline is a deadline that is never reached.
 const never = sim.Time(math.MaxInt64)
 
-// following is a wait for one object.
+// objectWait waits until one object satisfies a condition, using list and watch.
 type following struct {
 	*kubectl
 	at       *info
 	deadline sim.Time
-	absent   func() (done bool, err error)            // called if the first list has no such object; nil: wait on
-	see      func(event api.WatchEvent) (bool, error) // called with each state; true or an error ends the wait
-	version  string                                   // of the state that was seen last
+	absent   func() (done bool, err error)            // if not nil, called when the first list does not contain the object
+	see      func(event api.WatchEvent) (bool, error) // called for each change; returning true or an error ends the wait
+	version  string                                   // the last resourceVersion seen
 }
 
-// within returns the deadline that a time-out makes; 0: never.
+// deadlineAfter converts a timeout to a deadline. A timeout of 0 means no deadline.
 func (k *kubectl) within(timeout time.Duration) sim.Time {
 	if timeout == 0 {
 		return never
@@ -41,7 +41,7 @@ func (k *kubectl) within(timeout time.Duration) sim.Time {
 	return k.proc.Now().Add(timeout)
 }
 
-// run follows the object until see or absent end it, or the deadline does.
+// run lists and watches the object until onEvent or onAbsent ends the wait, or the deadline passes.
 func (f *following) run() error {
 	for first := true; ; first = false {
 		limited := *f.kubectl
@@ -50,7 +50,7 @@ func (f *following) run() error {
 		}
 		resp, err := limited.do(&api.Request{Verb: api.List, Resource: f.at.resource, Namespace: f.at.namespace,
 			FieldSelector: fields.OneTermEqualSelector("metadata.name", f.at.name)})
-		if api.IsNotFound(err) { // its type is not served any more: no object is there
+		if api.IsNotFound(err) { // the resource type is no longer served, so the object is gone
 			if done, err := f.compare(nil, f.version == ""); done || err != nil {
 				return err
 			}
@@ -70,7 +70,7 @@ func (f *following) run() error {
 	}
 }
 
-// compare shows what a list has that was not seen before.
+// processList delivers an event if a list result differs from the last state seen.
 func (f *following) compare(items []api.Object, first bool) (done bool, err error) {
 	switch {
 	case len(items) > 0 && items[0].GetResourceVersion() != f.version:
@@ -91,7 +91,7 @@ func (f *following) show(event api.WatchEvent) (done bool, err error) {
 	return f.see(event)
 }
 
-// watch follows the object until the watch ends.
+// watch delivers the object's events from the given resourceVersion until the watch ends.
 func (f *following) watch(from string) (done bool, err error) {
 	events := sim.NewQueue[*api.WatchEvent](f.proc.Kernel())
 	cancel := f.client.Watch(&api.Request{Verb: api.Watch, Resource: f.at.resource, Namespace: f.at.namespace,

@@ -14,15 +14,15 @@ import (
 	"ksim/sim/shell/kubectl/output"
 )
 
-// Models kubectl wait (pkg/cmd/wait, v0.36): all objects share one time-out.
+// Models kubectl wait (pkg/cmd/wait, v0.36): all objects share one timeout.
 
-// aWeek is how long "for ever" lasts.
+// maxWaitTime is the timeout that kubectl uses for an unlimited wait: one week.
 const aWeek = 7 * 24 * time.Hour
 
-// waitsForSeveral is the minor release from which --for may be given several times.
+// multipleForSince is the first minor release in which --for may be repeated.
 const waitsForSeveral = 36
 
-// waiter is one execution of wait.
+// waiter is the state of one kubectl wait.
 type waiter struct {
 	*kubectl
 	timeout  time.Duration
@@ -31,16 +31,16 @@ type waiter struct {
 	forAll   []string
 }
 
-// waitCheck is one --for: delete, create, or what an object must be.
+// waitCheck is one parsed --for value: deletion, creation, or a condition on the object's state.
 type waitCheck struct {
-	kind string // delete, create, state
+	kind string // "delete", "create" or "state"
 	met  func(obj *unstructured.Unstructured) (bool, error)
 }
 
 func runWait(k *kubectl, args []string) error {
 	w := &waiter{kubectl: k}
-	w.forAll, _ = k.flags.GetStringArray("for")   // cannot fail: the verb has the flag
-	w.timeout, _ = k.flags.GetDuration("timeout") // cannot fail
+	w.forAll, _ = k.flags.GetStringArray("for")   // cannot fail: the command defines this flag
+	w.timeout, _ = k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if err := w.parse(); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (w *waiter) waitsFor(kind string) bool {
 	return slices.ContainsFunc(w.checks, func(c waitCheck) bool { return c.kind == kind })
 }
 
-// visitAll waits for one object after the other. What is not there any more has been deleted.
+// visitAll waits for each selected object in turn. With --for=delete, an object that does not exist counts as deleted.
 func (w *waiter) visitAll(args []string) (int, error) {
 	found, err := w.chosen(args, false)
 	if err != nil {
@@ -106,7 +106,7 @@ func (w *waiter) parse() error {
 	return nil
 }
 
-// conditionCheck reads NAME or NAME=VALUE.
+// conditionCheck parses the NAME or NAME=VALUE of --for=condition.
 func conditionCheck(text string) waitCheck {
 	name, value, given := strings.Cut(text, "=")
 	if !given {
@@ -134,7 +134,7 @@ func conditionCheck(text string) waitCheck {
 	}}
 }
 
-// pathCheck reads {PATH} or {PATH}=VALUE; == belongs to the path.
+// pathCheck parses the {PATH} or {PATH}=VALUE of --for=jsonpath. A == is part of the path.
 func pathCheck(text string) (waitCheck, error) {
 	const mark = "\x00"
 	parts := strings.Split(strings.ReplaceAll(text, "==", mark), "=")
@@ -159,7 +159,7 @@ func pathCheck(text string) (waitCheck, error) {
 	}}, err
 }
 
-// awaitCreation looks twice a second whether there is anything.
+// awaitCreation polls twice a second until a matching object exists.
 func (w *waiter) awaitCreation(args []string) error {
 	for {
 		visited, err := w.visit(args, false, func(*info) error { return nil })
@@ -176,7 +176,7 @@ func (w *waiter) awaitCreation(args []string) error {
 	}
 }
 
-// wait waits until an object is all that is wanted of it.
+// wait blocks until an object satisfies all --for conditions.
 func (w *waiter) wait(at *info) error {
 	for _, check := range w.checks {
 		obj := at.object
@@ -227,7 +227,7 @@ func (w *waiter) awaitState(at *info, check waitCheck) (api.Object, error) {
 	return state, f.run()
 }
 
-// missing is the error of an object that is not there any more.
+// notFoundError returns the server's error for an object that no longer exists.
 func (w *waiter) missing(at *info) error {
 	gone := *at
 	gone.object = nil
@@ -241,7 +241,7 @@ func (w *waiter) awaitEnd(at *info) error {
 	return w.awaitGone(at, w.deadline)
 }
 
-// awaitGone waits until an object is gone, or another by its name is there.
+// awaitGone waits until an object is gone or has been replaced by another of the same name.
 func (k *kubectl) awaitGone(at *info, deadline sim.Time) error {
 	f := following{kubectl: k, at: at, deadline: deadline, absent: func() (bool, error) { return true, nil },
 		see: func(e api.WatchEvent) (bool, error) {

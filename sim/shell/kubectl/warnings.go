@@ -4,7 +4,7 @@ import (
 	"ksim/sim/api/warnings"
 )
 
-// warn prints warnings of API servers, each once (client-go rest/warnings.go, Deduplicate).
+// warn prints API server warnings, each only once (Deduplicate in client-go rest/warnings.go).
 func (k *kubectl) warn(list ...string) {
 	for _, warning := range list {
 		if !k.warned[warning] {
@@ -17,8 +17,8 @@ func (k *kubectl) warn(list ...string) {
 	}
 }
 
-// warnOfVersion says that a file is written in a deprecated version. API servers do that with every answer; here
-// kubectl alone knows the version, which it converts.
+// warnOfVersion prints a warning if a manifest uses a deprecated API version. Real API servers send this warning; in
+// ksim only kubectl sees the original version, because it converts the object.
 func (k *kubectl) warnOfVersion(d *document) {
 	gvk := d.mapping.GVK
 	if release := k.release(); release != nil && gvk.Version != "v1" {
@@ -28,7 +28,7 @@ func (k *kubectl) warnOfVersion(d *document) {
 	}
 }
 
-// klog writes a line as klog does: severity, time, process, the line of the source that it comes from.
+// klog writes a log line in klog format: severity, time, PID, source location and message.
 func (k *kubectl) klog(severity, at, message string) {
 	now := k.Env.Machine.Clock().Now().UTC()
 	k.Failf(0, "%s%s %7d %s] %s", severity, now.Format("0102 15:04:05.000000"), k.process.PID, at, message)

@@ -15,19 +15,19 @@ import (
 	"ksim/sim/shell/kubectl/output"
 )
 
-// Models kubectl get --watch (pkg/cmd/get/get.go, v0.36): it ends when the watch does, which the server does after 30
-// to 60 minutes; it also ends after --request-timeout, or when its output is no longer read.
+// Models kubectl get --watch (pkg/cmd/get/get.go, v0.36): it runs until the server ends the watch after 30 to 60
+// minutes, until --request-timeout expires, or until its output is closed.
 
 // watcher prints objects as they change.
 type watcher struct {
 	*getter
 	printer output.Printer
 	out     *unread
-	tabs    *tabwriter.Writer           // keeps its widths
-	events  *sim.Queue[*api.WatchEvent] // nil: the watch has ended
+	tabs    *tabwriter.Writer           // remembers column widths across flushes
+	events  *sim.Queue[*api.WatchEvent] // a nil event marks the end of the watch
 }
 
-// unread notes that what is written is not read any more.
+// closeDetectingWriter records when a write fails, which means that the output's reader has exited.
 type unread struct {
 	to     interface{ Write([]byte) (int, error) }
 	closed bool
@@ -39,7 +39,7 @@ func (u *unread) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// exitPipe is the status of a program that writes to a pipe without a reader: SIGPIPE.
+// exitPipe is the exit status of a program terminated by SIGPIPE.
 const exitPipe = 141
 
 func (g *getter) watch(asked []target) error {
@@ -91,7 +91,7 @@ func (g *getter) watchPrinter(res *api.Resource) (output.Printer, error) {
 	return g.format.Printer()
 }
 
-// begin prints what is there and returns the revision to watch from.
+// printInitial prints the existing objects and returns the resourceVersion to watch from.
 func (w *watcher) begin(t target) (from string, err error) {
 	var found group
 	if t.name != "" {
@@ -100,7 +100,7 @@ func (w *watcher) begin(t target) (from string, err error) {
 		}
 		from = found.objects[0].GetResourceVersion()
 	} else {
-		byLabel, byField, _ := w.selectors() // they were right before
+		byLabel, byField, _ := w.selectors() // cannot fail: the selectors were validated earlier
 		resp, err := w.do(&api.Request{Verb: api.List, Resource: t.resource, Namespace: w.scopeOf(t.resource),
 			LabelSelector: byLabel, FieldSelector: byField, Table: w.format.IsTable()})
 		if err != nil {
@@ -139,7 +139,7 @@ func (w *watcher) print(e *api.WatchEvent) error {
 	return err
 }
 
-// left is what remains of --request-timeout for a request that began then.
+// remainingTimeout returns what is left of --request-timeout for a request that started at began.
 func (k *kubectl) left(began sim.Time) time.Duration {
 	if k.timeout == 0 {
 		return sim.Forever
@@ -147,7 +147,7 @@ func (k *kubectl) left(began sim.Time) time.Duration {
 	return max(k.timeout-k.proc.Now().Sub(began), 0)
 }
 
-// follow prints events until there are no more.
+// follow prints events until the watch ends.
 func (w *watcher) follow(began sim.Time) error {
 	for !w.out.closed {
 		event, ok := w.events.Get(w.proc, w.left(began))

@@ -23,27 +23,27 @@ import (
 	"ksim/sim/shell/internet"
 )
 
-// document is an object of a manifest: as it was written, and of its type.
+// document is one object from a manifest, in both raw and decoded form.
 type document struct {
 	file     string
 	mapping  *api.Mapping
 	raw      map[string]any
 	object   api.Object
-	modified []byte   // with itself as what was applied last
-	err      error    // what the server says of it, should it get that far
-	unknown  []string // what it says of fields that it does not know
-	notes    []string // what of it has no effect in a simulation
+	modified []byte   // the desired state as JSON, normally including the last-applied annotation
+	err      error    // the error that the server would return for this object, if any
+	unknown  []string // the server's messages about unknown fields
+	notes    []string // notes about parts of the object that have no effect in the simulation
 	unstored []string // warnings about fields that ksim drops
 }
 
-// files lists the files that -f names: paths, patterns, directories' files with a known extension, - for standard
-// input.
+// files expands the -f arguments to a list of inputs: files, URLs, the files with a known extension in a directory, and
+// "-" for standard input.
 func (k *kubectl) files() ([]string, error) {
 	if k.has("kustomize") {
 		return nil, errors.New("kubectl's -k is not modelled by ksim: build the kustomization elsewhere and use -f")
 	}
 	disk := k.Env.Machine.Disk()
-	named, _ := k.flags.GetStringSlice("filename") // cannot fail: the verb has the flag
+	named, _ := k.flags.GetStringSlice("filename") // cannot fail: the command defines this flag
 	var files []string
 	for _, name := range named {
 		at := k.Env.Path(name)
@@ -74,8 +74,8 @@ func (k *kubectl) files() ([]string, error) {
 	return files, nil
 }
 
-// documents reads the files of -f. What is wrong with one document does not keep the others from being read; those that
-// follow one which is no object are left out, as by kubectl.
+// documents reads the objects from the -f files. An invalid object does not prevent the others from being read, but as
+// in kubectl, a document that is not an object at all ends its file.
 func (k *kubectl) documents() ([]document, []error) {
 	files, err := k.files()
 	if err != nil {
@@ -119,7 +119,7 @@ func (k *kubectl) documents() ([]document, []error) {
 	return list, problems
 }
 
-// selectorOfFiles is -l as far as it chooses among the objects of files.
+// selectorOfFiles returns the -l selector that filters the objects from files, or "" if the command has none.
 func (k *kubectl) selectorOfFiles() string {
 	if k.flags.Lookup("selector") == nil || k.verb == "expose" {
 		return ""
@@ -127,7 +127,7 @@ func (k *kubectl) selectorOfFiles() string {
 	return k.text("selector")
 }
 
-// misplaced says that an object names another namespace than -n does (cli-runtime RequireNamespace).
+// checkNamespace returns an error if an object's namespace conflicts with -n (RequireNamespace in cli-runtime).
 func (k *kubectl) misplaced(d *document) error {
 	own := d.object.GetNamespace()
 	if !k.flags.Changed("namespace") || !d.mapping.Resource.Namespaced || own == "" || own == k.namespace ||
@@ -138,10 +138,10 @@ func (k *kubectl) misplaced(d *document) error {
 		"'--namespace=%s' to perform this operation.", own, k.namespace, own)
 }
 
-// readStream reads the YAML or JSON documents of a text, one after the other, until one is no object (cli-runtime
-// StreamVisitor).
+// readStream reads the YAML or JSON documents in text, stopping at the first that is not an object (StreamVisitor in
+// cli-runtime).
 func (k *kubectl) readStream(file, text string) (list []document, problems []error) {
-	text = strings.TrimPrefix(text, "\ufeff") // a byte order mark
+	text = strings.TrimPrefix(text, "\ufeff") // strip a byte order mark
 	decoder := utilyaml.NewYAMLOrJSONDecoder(strings.NewReader(text), 4096)
 	for {
 		var raw json.RawMessage
@@ -166,7 +166,8 @@ func (k *kubectl) readStream(file, text string) (list []document, problems []err
 	}
 }
 
-// validation is what --validate says: strict, warn or ignore; "" for a verb without it.
+// validationMode returns the mode of --validate: "strict", "warn" or "ignore". It returns "" if the command has no such
+// flag.
 func (k *kubectl) validation() string {
 	if k.flags.Lookup("validate") == nil {
 		return ""
@@ -180,7 +181,7 @@ func (k *kubectl) validation() string {
 	return "strict"
 }
 
-// checkType refuses what does not say what it is.
+// checkType returns an error if a document lacks apiVersion or kind.
 func (k *kubectl) checkType(file string, raw []byte) error {
 	var head struct{ APIVersion, Kind any }
 	if err := json.Unmarshal(raw, &head); err != nil {
@@ -237,7 +238,7 @@ func (k *kubectl) readDocument(file, text string) ([]document, error) {
 	return []document{d}, nil
 }
 
-// relax does to fields that the server does not know what --validate says.
+// applyValidationMode downgrades errors about unknown fields to warnings, or drops them, according to --validate.
 func (k *kubectl) relax(d *document) {
 	if len(d.unknown) == 0 || k.validation() == "strict" || k.validation() == "" {
 		return
@@ -250,8 +251,8 @@ func (k *kubectl) relax(d *document) {
 	}
 }
 
-// decode fills in the object. What the server would refuse is refused with its words (apimachinery
-// pkg/runtime/serializer).
+// decode decodes the raw document into object. Invalid content sets err to the error that the server would return
+// (apimachinery pkg/runtime/serializer).
 func (d *document) decode() {
 	d.object = d.mapping.Resource.New()
 	d.mapping.Convert(d.raw)
@@ -289,7 +290,7 @@ func (d *document) decode() {
 	d.notes = notesOf(d.mapping, read)
 }
 
-// notesOf says what of an object has no effect in a simulation.
+// notesOf returns notes about the parts of an object that have no effect in the simulation.
 func notesOf(m *api.Mapping, read *api.Decoded) []string {
 	var notes []string
 	if why := m.Resource.Note(); why != "" {
@@ -327,7 +328,7 @@ func (d *document) badRequest(why string) error {
 		fmt.Sprintf("%s in version %q cannot be handled as a %s: %s", kind, version, kind, why)))
 }
 
-// place gives the object its namespace.
+// defaultNamespace sets the command's namespace on a namespaced object that has none.
 func (k *kubectl) place(d *document) {
 	if d.mapping.Resource.Namespaced && d.object.GetNamespace() == "" {
 		d.object.SetNamespace(k.namespace)
@@ -338,7 +339,7 @@ func (k *kubectl) place(d *document) {
 	}
 }
 
-// inFile says of an error which file it came from, as cmdutil.AddSourceToErr does.
+// addSourceToError adds the source file to an API error, like cmdutil.AddSourceToErr.
 func inFile(verb, file string, err error) error {
 	var status *apierrors.StatusError
 	if file == "" || !errors.As(err, &status) {
@@ -349,7 +350,8 @@ func inFile(verb, file string, err error) error {
 	return &apierrors.StatusError{ErrStatus: s}
 }
 
-// each does something with every document; errors of one do not keep the others from theirs.
+// forEachDocument calls do for every document and aggregates the errors. A failure does not stop the remaining
+// documents.
 func (k *kubectl) each(list []document, problems []error, do func(d *document) error) error {
 	for i := range list {
 		d := &list[i]
@@ -369,7 +371,8 @@ func (k *kubectl) each(list []document, problems []error, do func(d *document) e
 	return utilerrors.NewAggregate(problems)
 }
 
-// note leaves in the trace what of a written object has no effect, and warns of fields that are lost.
+// reportUnmodeledFields warns about fields that ksim drops, and emits a trace event for each part of a written object
+// that has no effect.
 func (k *kubectl) note(d *document) {
 	for _, message := range d.unstored {
 		fmt.Fprintln(k.Stderr, "Warning: "+message)

@@ -13,10 +13,10 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// builtinFunc is a command that only the shell itself can do; it returns the exit status.
+// builtinFunc implements a builtin that needs access to the interpreter. It returns the exit status.
 type builtinFunc func(r *runner, args []string, io program.Streams) int
 
-// builtin returns what a command means to the shell; nil: it is a program.
+// findBuiltin returns the builtin that implements a command, or nil if the command is an external program.
 func builtin(args []string) builtinFunc {
 	switch args[0] {
 	case "break", "continue":
@@ -52,7 +52,7 @@ func builtin(args []string) builtinFunc {
 		return (*runner).trap
 	case "alias", "unalias":
 		return (*runner).alias
-	case "complete", "compopt": // the prompt completes what it knows, however it is told to
+	case "complete", "compopt": // ignored: ksim's prompt has its own fixed completion
 		return func(*runner, []string, program.Streams) int { return 0 }
 	case "[", "test":
 		return (*runner).bracket
@@ -66,7 +66,7 @@ func builtin(args []string) builtinFunc {
 		return (*runner).foreground
 	case "kill":
 		return (*runner).kill
-	case "wait": // followed by a time or a condition it is ksim's own
+	case "wait": // wait with a duration or condition is ksim's own command, not the builtin
 		if len(args) == 1 || args[1] == "-n" || strings.HasPrefix(args[1], "%") ||
 			strings.Trim(args[1], "0123456789") == "" {
 			return (*runner).wait
@@ -75,7 +75,7 @@ func builtin(args []string) builtinFunc {
 	return nil
 }
 
-// Builtins returns what only the shell can do, for help.
+// Builtins returns help entries for the interpreter's builtins. Their Run fields are nil.
 func Builtins() []*program.Program {
 	var list []*program.Program
 	for _, b := range [][3]string{
@@ -120,7 +120,8 @@ func (r *runner) usage(io program.Streams, name, option, usage string) int {
 	return program.ExitUsage
 }
 
-// count returns the number that a builtin is given, 1 if none is.
+// numericArgument returns a builtin's numeric argument, or otherwise if there is none. If the argument is invalid, it
+// prints an error and returns false.
 func (r *runner) number(args []string, otherwise int, io program.Streams) (int, bool) {
 	if len(args) < 2 {
 		return otherwise, true
@@ -192,7 +193,7 @@ func (r *runner) unset(args []string, io program.Streams) int {
 	return 0
 }
 
-// eval runs a text in this shell.
+// eval parses text and runs it in the current shell.
 func (r *runner) eval(text string, io program.Streams) {
 	file, err := Parse(text, r.Vars)
 	if err != nil {
@@ -229,7 +230,7 @@ func (r *runner) source(args []string, io program.Streams) int {
 	return r.Status
 }
 
-// Script runs a text to its end as a shell of its own and returns the exit status.
+// RunScript runs text as a complete script, including its EXIT trap, and returns the exit status.
 func (s *Shell) Script(p *sim.Proc, text string, io program.Streams) int {
 	r := &runner{Shell: s, proc: p, cause: p.Kernel().Cause()}
 	r.eval(text, io)
@@ -267,7 +268,7 @@ func (r *runner) exec(args []string, io program.Streams) int {
 	return r.Status
 }
 
-// describe does type, and command with and without -v.
+// typeOrCommand implements the type and command builtins.
 func (r *runner) describe(args []string, io program.Streams) int {
 	names, short := args[1:], args[0] == "command"
 	if short && len(names) > 0 && names[0] != "-v" && names[0] != "-V" {
@@ -306,7 +307,8 @@ func (r *runner) describe(args []string, io program.Streams) int {
 	return status
 }
 
-// wordFor is what type -t says: alias, keyword, function, builtin or file.
+// typeKeyword converts a command description to the word that type -t prints: alias, keyword, function, builtin or
+// file.
 func wordFor(what string) string {
 	for _, word := range [...]string{"alias", "keyword", "function", "builtin"} {
 		if strings.Contains(what, word) && !strings.HasPrefix(what, "/") {
@@ -316,7 +318,8 @@ func wordFor(what string) string {
 	return "file"
 }
 
-// kind says what a name is, and how command -v shows it.
+// describeCommand returns how type describes a name and what command -v prints for it. Both are empty for an unknown
+// name.
 func (r *runner) kind(name string) (what, text string) {
 	path := "/usr/bin/" + name
 	switch {
@@ -333,12 +336,12 @@ func (r *runner) kind(name string) (what, text string) {
 	return "", ""
 }
 
-// trap sets what runs at the end of the shell, after a failure, or at a signal.
+// trap implements the trap builtin for EXIT, ERR and signals.
 func (r *runner) trap(args []string, io program.Streams) int {
 	if len(args) > 1 && args[1] == "--" {
 		args = args[1:]
 	}
-	if len(args) == 2 && !strings.HasPrefix(args[1], "-") { // a signal alone is reset
+	if len(args) == 2 && !strings.HasPrefix(args[1], "-") { // a signal without an action resets the trap
 		args = []string{"trap", "-", args[1]}
 	}
 	if len(args) < 3 {
@@ -367,7 +370,7 @@ func (r *runner) trap(args []string, io program.Streams) int {
 	return status
 }
 
-// alias sets, forgets or shows aliases. They hold in scripts, too, as what is typed is a script here.
+// alias implements alias and unalias. Aliases also apply in scripts, because ksim runs typed commands as scripts.
 func (r *runner) alias(args []string, io program.Streams) int {
 	status := 0
 	if len(args) == 1 {
@@ -396,7 +399,7 @@ func (r *runner) alias(args []string, io program.Streams) int {
 	return status
 }
 
-// hash looks for programs. This shell does not remember where it has found them, so -r has nothing to do.
+// hash checks that the named commands exist. The shell does not cache locations, so -r is a no-op.
 func (r *runner) hash(args []string, io program.Streams) (status int) {
 	for _, name := range args[1:] {
 		if what, _ := r.kind(name); what == "" && name != "-r" {

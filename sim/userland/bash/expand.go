@@ -19,14 +19,15 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// failed says what is wrong with an expansion. A variable that must be set ends a script (bash(1), set -u and ${x:?}).
+// reportExpansionError prints an expansion error. An unset required variable also terminates the script (see set -u and
+// ${x:?} in bash(1)).
 func (r *runner) failed(io program.Streams, err error) {
 	var unset expand.UnsetParameterError
 	r.exiting = r.exiting || errors.As(err, &unset)
 	r.fail(io, 1, "%v", err)
 }
 
-// fields expands words to arguments; false: it has said what is wrong.
+// expandFields expands words into arguments. On failure it prints an error and returns false.
 func (r *runner) fields(io program.Streams, words ...*syntax.Word) ([]string, bool) {
 	if !r.afford(program.Memory, r.grows(words...), io) {
 		return nil, false
@@ -43,7 +44,7 @@ func (r *runner) fields(io program.Streams, words ...*syntax.Word) ([]string, bo
 	return list, r.afford(program.Memory, size, io)
 }
 
-// literal expands a word to one text.
+// expandLiteral expands a word into a single string, without field splitting.
 func (r *runner) literal(word *syntax.Word, io program.Streams) (string, bool) {
 	if !r.afford(program.Memory, r.grows(word), io) {
 		return "", false
@@ -56,7 +57,7 @@ func (r *runner) literal(word *syntax.Word, io program.Streams) (string, bool) {
 	return text, r.afford(program.Memory, len(text), io)
 }
 
-// matches reports whether a text matches a pattern of case or [[.
+// matchesPattern reports whether text matches a glob pattern in case or [[.
 func (r *runner) matches(word *syntax.Word, text string, io program.Streams) bool {
 	pat, err := expand.Pattern(r.config(io), word)
 	if err != nil {
@@ -65,12 +66,12 @@ func (r *runner) matches(word *syntax.Word, text string, io program.Streams) boo
 	}
 	expr, err := pattern.Regexp(pat, pattern.EntireString|pattern.ExtendedOperators)
 	if err != nil {
-		return pat == text // a malformed pattern means itself
+		return pat == text // a malformed pattern is matched literally
 	}
 	return regexp.MustCompile(expr).MatchString(text)
 }
 
-// arithmetic does (( )) and let: the status is 0 if the last result is not.
+// evalArithmetic evaluates the expressions of (( )) or let. The exit status is 0 if the last result is nonzero.
 func (r *runner) arithmetic(io program.Streams, list ...syntax.ArithmExpr) bool {
 	result := 0
 	for _, expr := range list {
@@ -88,7 +89,7 @@ func (r *runner) arithmetic(io program.Streams, list ...syntax.ArithmExpr) bool 
 	return result != 0
 }
 
-// let does the builtin of that name: each argument is an expression, which may stand in quotes.
+// let implements the let builtin. Each argument is an arithmetic expression, optionally quoted.
 func (r *runner) let(cmd *syntax.LetClause, io program.Streams) {
 	list := make([]syntax.ArithmExpr, len(cmd.Exprs))
 	for i, expr := range cmd.Exprs {
@@ -113,7 +114,8 @@ func (r *runner) let(cmd *syntax.LetClause, io program.Streams) {
 	r.arithmetic(io, list...)
 }
 
-// config expands words with the shell's variables, the machine's files, and by running what stands in $(...).
+// expandConfig returns the configuration for word expansion, backed by the shell's variables, the machine's files and
+// subshells for $(...).
 func (r *runner) config(streams program.Streams) *expand.Config {
 	c := &expand.Config{
 		Env:      environ{r},
@@ -139,8 +141,8 @@ func (r *runner) config(streams program.Streams) *expand.Config {
 	return c
 }
 
-// substituteFile does <(...): the commands run to their end, and what they wrote is in a file. Leaves out: >(...), and
-// that both run side by side.
+// substituteFile implements <(...) by running the commands to completion and storing their output in a file. Concurrent
+// execution and >(...) are not modeled.
 func (r *runner) substituteFile(sub *syntax.ProcSubst, streams program.Streams) (string, error) {
 	if sub.Op != syntax.CmdIn {
 		return "", fmt.Errorf("%s...) is not modelled by ksim", sub.Op)
@@ -159,7 +161,7 @@ func (r *runner) substituteFile(sub *syntax.ProcSubst, streams program.Streams) 
 	return "", errors.New("too many open files")
 }
 
-// closeFiles removes the files that <(...) has made since there were n.
+// removeSubstitutionFiles removes all but the first n of the files created for <(...).
 func (r *runner) closeFiles(n int) {
 	for _, name := range r.opened[n:] {
 		r.Machine.Disk().Remove(name)
@@ -180,7 +182,7 @@ func (r *runner) readDir(dir string) ([]fs.DirEntry, error) {
 	return entries, nil
 }
 
-// dirEntry shows a name on a machine's disk to package expand, for * and ?.
+// dirEntry implements fs.DirEntry for a file on a machine's disk, for glob expansion.
 type dirEntry struct {
 	name  string
 	isDir bool
@@ -196,7 +198,7 @@ func (e dirEntry) Type() fs.FileMode {
 	return 0
 }
 
-// environ shows the shell's variables to package expand.
+// environ implements expand.Environ using the shell's variables.
 type environ struct{ *runner }
 
 func text(value string) expand.Variable {
@@ -252,13 +254,14 @@ func (e environ) Get(name string) expand.Variable {
 	return e.Vars[name]
 }
 
-// shellPID is $$. chosen: a shell is no process of its machine here, so it has the number before the first of them.
+// shellPID is the value of $$. A simulated shell is not a process of its machine, so it uses the number just below the
+// first PID.
 const shellPID = 300
 
 // Each implements expand.Environ.
 func (e environ) Each(func(name string, v expand.Variable) bool) {}
 
-// Set implements expand.WriteEnviron: ${x:=1} and $((x++)).
+// Set implements expand.WriteEnviron, for assignments such as ${x:=1} and $((x++)).
 func (e environ) Set(name string, v expand.Variable) error {
 	before := e.Vars[name]
 	if before.ReadOnly {
@@ -269,12 +272,12 @@ func (e environ) Set(name string, v expand.Variable) error {
 	return nil
 }
 
-// tooLarge is more than any budget has.
+// tooLarge is a size that exceeds every budget. Size estimates are capped at this value.
 const tooLarge = 1 << 40
 
-// grows returns how many bytes the parts of words may become that multiply: {1..9}{a,b}, and ${x//a/b}. All others are
-// no longer than what they are made of, and are measured afterwards. It is asked before the words are expanded, which
-// happens at one stroke.
+// estimateExpansionSize estimates the size in bytes of the expansions that can multiply their input: {1..9}{a,b} and
+// ${x//a/b}. It must be checked beforehand, because an expansion cannot be interrupted. Other expansions are no larger
+// than their input and are measured afterwards.
 func (r *runner) grows(words ...*syntax.Word) int {
 	size := r.replaced(words...)
 	for _, word := range words {
@@ -285,7 +288,8 @@ func (r *runner) grows(words ...*syntax.Word) int {
 	return size
 }
 
-// replaced is grows for ${x//a/b} alone. A here-document does not expand braces.
+// estimateReplacementSize is like estimateExpansionSize but covers only ${x//a/b}. It is used for here-documents, which
+// have no brace expansion.
 func (r *runner) replaced(words ...*syntax.Word) int {
 	size, read := 0, 0
 	for _, word := range words {
@@ -294,7 +298,7 @@ func (r *runner) replaced(words ...*syntax.Word) int {
 		}
 		syntax.Walk(word, func(node syntax.Node) bool {
 			if _, inner := node.(*syntax.CmdSubst); inner {
-				return false // it is asked for itself
+				return false // a command substitution is checked when it runs
 			}
 			exp, ok := node.(*syntax.ParamExp)
 			if !ok || exp.Param == nil {
@@ -307,11 +311,12 @@ func (r *runner) replaced(words ...*syntax.Word) int {
 			return true
 		})
 	}
-	r.Budget.Spend(r.proc, program.Steps, read/bytesInStep) // who asks counts the size, and hears of both
+	r.Budget.Spend(r.proc, program.Steps, read/bytesInStep) // an exceeded budget is reported when the caller charges the size
 	return min(size, tooLarge)
 }
 
-// bytesInStep is how many bytes of a variable are read or copied in the time of a step. chosen: about so here.
+// bytesPerStep is how many bytes of a variable can be read or copied in the time of one step. An estimate; not
+// measured.
 const bytesInStep = 10_000
 
 func (r *runner) lengthOf(name string) int {
@@ -326,7 +331,7 @@ func (r *runner) lengthOf(name string) int {
 	return size
 }
 
-// wordLength is about how long a word becomes.
+// wordLength estimates the length of a word after expansion.
 func (r *runner) wordLength(word *syntax.Word) int {
 	size := 0
 	if word == nil {
@@ -349,7 +354,8 @@ func (r *runner) wordLength(word *syntax.Word) int {
 	return size
 }
 
-// braces returns how many bytes the words are that {...} makes of a word; 0 without braces.
+// braceExpansionSize estimates the total size in bytes of a word's brace expansion. It returns 0 if the word has no
+// braces.
 func braces(word *syntax.Word) int {
 	copied := *word
 	copied.Parts = append([]syntax.WordPart(nil), word.Parts...)
@@ -361,7 +367,7 @@ func braces(word *syntax.Word) int {
 	return min(count, tooLarge>>8) * max(int(word.End().Offset()-word.Pos().Offset())/2, 1)
 }
 
-// countBraces is how many words a word becomes.
+// countBraces returns the number of words that brace expansion produces from word.
 func countBraces(word *syntax.Word) int {
 	count := 1
 	for _, part := range word.Parts {

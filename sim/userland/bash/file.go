@@ -8,8 +8,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// file runs an executable file that is named by its path, or lies where binaries are installed; it reports whether
-// there is one that a shell can run.
+// tryRunFile runs the executable file that args[0] names, either by path or in program.LocalBin. It returns false if
+// there is no file that the shell can run.
 func (r *runner) file(args []string, io program.Streams) bool {
 	name, disk := args[0], r.Machine.Disk()
 	path := r.Path(name)
@@ -30,7 +30,7 @@ func (r *runner) file(args []string, io program.Streams) bool {
 	switch file := content.(type) {
 	case hardware.Bytes:
 		if !strings.HasPrefix(string(file), "#!") && strings.ContainsAny(string(file), "<\x00") {
-			return false // a page that was saved in the place of a program
+			return false // probably an HTML page that was downloaded instead of the program
 		}
 		shell := New(r.Clone(), r.Find).WithParams(name, args[1:])
 		shell.TakeOverProcess()
@@ -45,7 +45,8 @@ func (r *runner) file(args []string, io program.Streams) bool {
 	return false
 }
 
-// binaryFile runs a program of a release.
+// runBinaryFile runs a file that holds a release binary such as kubelet or etcdctl. It returns false if the built-in
+// program should run instead.
 func (r *runner) binaryFile(file program.Binary, args []string, io program.Streams) bool {
 	if len(args) == 2 && args[1] == "--version" {
 		fmt.Fprintln(io.Stdout, file.Version())
@@ -54,7 +55,7 @@ func (r *runner) binaryFile(file program.Binary, args []string, io program.Strea
 	}
 	if r.Find(file.Program()) != nil {
 		if !strings.Contains(args[0], "/") {
-			return false // found by its name, it looks at its file itself
+			return false // run the built-in program, which inspects the installed file itself
 		}
 		if program.LocalBin+file.Program() != r.Path(args[0]) {
 			r.fail(io, program.ExitNotExecutable, "%s: ksim runs %s only from %s", args[0], file.Program(),

@@ -10,10 +10,10 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models an interactive shell on a pseudo-terminal (bash 5.2, dash 0.5, BusyBox ash 1.36): its prompt, Ctrl-C and
-// Ctrl-D. Leaves out: completion, recalling commands, escapes in PS1.
+// Models an interactive shell on a pseudo-terminal (bash 5.2, dash 0.5, BusyBox ash 1.36): the prompt, Ctrl-C and
+// Ctrl-D. Leaves out: completion, history recall, and escapes in PS1.
 
-// converse runs the shell that a program has opened until it is left, and returns its exit status.
+// runInteractive runs the nested shell that a program has opened until it exits, and returns its exit status.
 func (r *runner) converse(login *program.Login, name string, io program.Streams) int {
 	shell, tty := New(login.Env, r.Find), io.Stdin.TTY()
 	shell.Prompt, shell.name = true, name
@@ -44,7 +44,7 @@ func (r *runner) converse(login *program.Login, name string, io program.Streams)
 	return shell.Status
 }
 
-// obey shows the prompt, reads one command and runs it.
+// readAndRunCommand shows the prompt, reads one command and runs it.
 func (s *Shell) obey(p *sim.Proc, io program.Streams) {
 	s.Tell(io)
 	for text, prompt := "", cmp.Or(s.Lookup("PS1"), s.prompt()); ; prompt = "> " {

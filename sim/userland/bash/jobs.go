@@ -13,17 +13,17 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// job is a command that runs in the background: a process of the machine, which outlives the script.
+// job is a background command. It runs as a process of the machine and outlives the script that started it.
 type job struct {
 	number  int
 	text    string
 	process *hardware.Process
 	done    *sim.Future[int]
 	status  int
-	told    bool // that it has ended
+	told    bool // the job's termination has been reported
 }
 
-// background starts a job.
+// startJob runs a statement as a background job.
 func (r *runner) background(stmt *syntax.Stmt, io program.Streams) {
 	foreground := *stmt
 	foreground.Background = false
@@ -34,7 +34,7 @@ func (r *runner) background(stmt *syntax.Stmt, io program.Streams) {
 	if !r.afford(program.Processes, 1, io) {
 		return
 	}
-	io.Stdin = program.Text("") // /dev/null
+	io.Stdin = program.Text("") // a background job reads from /dev/null
 	prompt := io
 	io, files, ok := r.redirect(stmt.Redirs, io)
 	if !ok {
@@ -57,7 +57,7 @@ func (r *runner) background(stmt *syntax.Stmt, io program.Streams) {
 	j.process.Wait(r.Machine.Scope(), func(status hardware.ExitStatus) {
 		j.status = status.Code
 		for _, f := range files {
-			_ = f.close() // nobody is there any more to be told of a full disk
+			_ = f.close() // the script may have ended, so a full disk cannot be reported
 		}
 		release()
 		j.done.Resolve(status.Code, nil)
@@ -70,16 +70,16 @@ func (r *runner) background(stmt *syntax.Stmt, io program.Streams) {
 	}
 }
 
-// source returns a statement as it would be typed, in one line.
+// formatStatement returns the source text of a statement on a single line.
 func source(stmt *syntax.Stmt) string {
 	var b strings.Builder
 	if err := syntax.NewPrinter(syntax.SingleLine(true), syntax.SpaceRedirects(true)).Print(&b, stmt); err != nil {
-		return "?" // cannot happen: it was parsed
+		return "?" // unreachable: a parsed statement can always be printed
 	}
 	return strings.TrimSpace(b.String())
 }
 
-// line is what jobs says of a job; mark is + for the current one, - for the one before it.
+// statusLine formats a job as the jobs builtin lists it. mark is + for the current job and - for the previous one.
 func (j *job) line(mark string, withPID bool) string {
 	state, end := "Running", " &"
 	switch {
@@ -110,7 +110,7 @@ func (r *runner) mark(j *job) string {
 	return " "
 }
 
-// Tell says which jobs have ended since the last time, before a prompt; a script is not told.
+// ReportFinishedJobs prints the jobs that have ended since the last prompt. It does nothing in a non-interactive shell.
 func (s *Shell) Tell(io program.Streams) {
 	if !s.Prompt {
 		return
@@ -151,7 +151,8 @@ func (r *runner) listJobs(args []string, io program.Streams) int {
 	return 0
 }
 
-// job finds a job: %1, %+, %%, %-, %TEXT that it begins with, a PID, or "" for the current one.
+// findJob resolves a job specification: %1, %+, %%, %-, %PREFIX, a PID, or "" for the current job. It returns nil if
+// there is no match.
 func (r *runner) job(name string) *job {
 	spec, isJob := strings.CutPrefix(name, "%")
 	number, err := strconv.Atoi(spec)
@@ -171,7 +172,8 @@ func (r *runner) job(name string) *job {
 	return nil
 }
 
-// wait waits for jobs: all, or those named; its status is that of the last one.
+// wait implements the wait builtin. It waits for the named jobs and returns the status of the last one, or waits for
+// all jobs if none are named.
 func (r *runner) wait(args []string, io program.Streams) int {
 	args = args[1:]
 	if len(args) > 0 && args[0] == "-n" {
@@ -205,7 +207,8 @@ func (r *runner) wait(args []string, io program.Streams) int {
 	return status
 }
 
-// waitNext waits for the next job that ends, of all or of those named. One that has ended unnoticed is the next.
+// waitNext implements wait -n: it waits for the next of the named jobs, or of all jobs, to end. A job that has ended
+// but was not yet reported counts as the next.
 func (r *runner) waitNext(names []string) int {
 	next, some := sim.NewFuture[int](), false
 	for _, j := range r.jobs {
@@ -230,12 +233,12 @@ func (r *runner) waitNext(names []string) int {
 	if !next.Done() {
 		next.Resolve(143, nil) // interrupted by SIGTERM
 	}
-	status, _ := next.Await(r.proc, sim.Forever) // cannot fail: it is done
+	status, _ := next.Await(r.proc, sim.Forever) // cannot fail: the future is already resolved
 	r.jobs = slices.DeleteFunc(r.jobs, func(j *job) bool { return j.told })
 	return status
 }
 
-// foreground waits for a job as for a command that was typed: Ctrl-C ends it.
+// resumeJob implements fg and bg. fg waits for the job like a foreground command, so Ctrl-C terminates it.
 func (r *runner) foreground(args []string, io program.Streams) int {
 	name := ""
 	if len(args) > 1 {
@@ -262,7 +265,7 @@ func (r *runner) foreground(args []string, io program.Streams) int {
 	return status
 }
 
-// signals are those of kill -l that do something here.
+// parseSignal converts a signal name or number to a modeled signal. ok is false for any other.
 func signalOf(name string) (sig hardware.Signal, ok bool) {
 	sig, ok = map[string]hardware.Signal{"15": hardware.SIGTERM, "TERM": hardware.SIGTERM, "9": hardware.SIGKILL,
 		"KILL": hardware.SIGKILL, "19": hardware.SIGSTOP, "STOP": hardware.SIGSTOP, "18": hardware.SIGCONT,
@@ -313,7 +316,7 @@ func (r *runner) kill(args []string, io program.Streams) int {
 	return status
 }
 
-// process finds a running process of the machine by job or PID.
+// findProcess returns the running process with the given job specification or PID, or nil.
 func (r *runner) process(name string) *hardware.Process {
 	if j := r.job(name); j != nil && j.process.Alive() {
 		return j.process
@@ -326,18 +329,19 @@ func (r *runner) process(name string) *hardware.Process {
 	return nil
 }
 
-// Models traps of SIGTERM in the shell that is the main program of a process (bash(1), SIGNALS): the action runs when
-// the command that runs in the foreground has ended, or at once in wait. Other signals come from a terminal, and there
-// is none where scripts run. Leaves out: listing traps; the trap on EXIT when a signal ends the shell.
+// Models traps of SIGTERM in a shell that is the main program of a process (bash(1), SIGNALS): the trap runs after the
+// foreground command finishes, or immediately during wait. Other signals come from a terminal, which scripts do not
+// have. Leaves out: listing traps, and the EXIT trap when a signal terminates the shell.
 
-// traps are what a shell does at signals.
+// traps holds a shell's signal handling state.
 type traps struct {
-	onTerm  string // "": nothing
-	pending bool   // SIGTERM has come
+	onTerm  string // the command to run on SIGTERM, or "" for none
+	pending bool   // SIGTERM has been received but not yet handled
 	changed sim.Signal
 }
 
-// Lead makes the shell the main program of a process, whose SIGTERM it gets. Without a trap that does what it did.
+// AttachProcess makes the shell the main program of p, so that it can trap the SIGTERM sent to p. Without a trap, the
+// signal's behavior is unchanged.
 func (s *Shell) Lead(p *hardware.Process) { s.process = p }
 
 // TakeOverProcess makes the shell the main program of the MainProcess of its environment, if there is one.
@@ -346,8 +350,8 @@ func (s *Shell) TakeOverProcess() {
 	s.MainProcess = nil
 }
 
-// onSignal sets the action for a signal: "" ignores it, and "-" restores the default. It reports whether the shell
-// knows the signal.
+// setSignalTrap sets the action for a signal: "" ignores it, and "-" restores the default. It reports whether the
+// signal is supported.
 func (s *Shell) onSignal(name, action string) bool {
 	if !slices.Contains([]string{"TERM", "15", "INT", "2", "HUP", "1", "QUIT", "3"}, name) {
 		return false
@@ -360,7 +364,7 @@ func (s *Shell) onSignal(name, action string) bool {
 			s.process.OnTerm(nil)
 			return true
 		}
-		action = "" // the first process of a container gets only the signals that it handles
+		action = "" // a container's PID 1 ignores signals for which it has no handler
 	}
 	s.traps.onTerm = action
 	s.process.OnTerm(func() {
@@ -370,7 +374,7 @@ func (s *Shell) onSignal(name, action string) bool {
 	return true
 }
 
-// signals runs the action for a signal that has come.
+// runPendingTrap runs the SIGTERM trap if the signal has been received.
 func (r *runner) signals(io program.Streams) {
 	if r.traps.pending {
 		r.traps.pending = false
@@ -382,7 +386,7 @@ func (r *runner) signals(io program.Streams) {
 	}
 }
 
-// awaits waits for a job, or for a signal, whose exit status it returns then.
+// waitForJob blocks until the job ends and returns its exit status. If a trapped SIGTERM arrives first, it returns 143.
 func (r *runner) awaits(j *job) int {
 	j.done.Then(r.proc.Scope(), func(int, error) { r.traps.changed.Broadcast() })
 	for !j.done.Done() && !r.traps.pending {
@@ -391,7 +395,7 @@ func (r *runner) awaits(j *job) int {
 	if !j.done.Done() {
 		return 143
 	}
-	status, _ := j.done.Await(r.proc, 0) // it is done
+	status, _ := j.done.Await(r.proc, 0) // cannot fail: the job has ended
 	return status
 }
 

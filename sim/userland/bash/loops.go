@@ -6,7 +6,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// each does for.
+// runFor executes a for loop.
 func (r *runner) each(cmd *syntax.ForClause, io program.Streams) {
 	if loop, counts := cmd.Loop.(*syntax.CStyleLoop); counts {
 		r.count(loop, cmd.Do, io)
@@ -31,7 +31,7 @@ func (r *runner) each(cmd *syntax.ForClause, io program.Streams) {
 	}
 }
 
-// count does for ((a; b; c)).
+// runArithmeticFor executes a for ((a; b; c)) loop.
 func (r *runner) count(loop *syntax.CStyleLoop, body []*syntax.Stmt, io program.Streams) {
 	if loop.Init != nil {
 		r.arithmetic(io, loop.Init)
@@ -50,7 +50,7 @@ func (r *runner) count(loop *syntax.CStyleLoop, body []*syntax.Stmt, io program.
 	r.Status = status
 }
 
-// repeat does while and until.
+// runWhile executes a while or until loop.
 func (r *runner) repeat(cmd *syntax.WhileClause, io program.Streams) {
 	status := 0
 	for r.condition(cmd.Cond, io) != cmd.Until && !r.exiting && !r.returns {
@@ -65,7 +65,7 @@ func (r *runner) repeat(cmd *syntax.WhileClause, io program.Streams) {
 	}
 }
 
-// round runs a loop's body once and reports whether the loop goes on.
+// runIteration runs a loop body once and reports whether the loop should continue.
 func (r *runner) round(body []*syntax.Stmt, io program.Streams) bool {
 	r.loops++
 	r.statements(body, io)
@@ -76,7 +76,7 @@ func (r *runner) round(body []*syntax.Stmt, io program.Streams) bool {
 	}
 	r.skip = false
 	if io.Piped() {
-		r.proc.Sleep(0) // lets who reads come
+		r.proc.Sleep(0) // yield so that the reader of the pipe can run
 	}
 	return !r.exiting && !r.returns
 }

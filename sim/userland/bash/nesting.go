@@ -8,14 +8,14 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Limits of a script; chosen: far beyond what a person writes. The parser calls itself for each level, so that without
-// them a short text could take all memory.
+// Limits on the complexity of a script. The parser recurses for each level, so without them a short script could
+// exhaust memory. A heuristic: the values are far above what a person would write.
 const (
-	maxNested = 1000   // brackets that are open at the same time, and signs or keywords in a row
-	maxJoined = 10_000 // commands or terms that operators join in one line
+	maxNested = 1000   // maximum number of open brackets, or of consecutive prefix operators and keywords
+	maxJoined = 10_000 // maximum number of commands or terms joined by operators on one line
 )
 
-// checkNesting returns a syntax.ParseError for a script that is nested too deep.
+// checkNesting returns a syntax.ParseError if the script is nested too deeply.
 func checkNesting(text string) error {
 	at, deep := tooDeep(text)
 	if !deep {
@@ -25,8 +25,8 @@ func checkNesting(text string) error {
 		Text: fmt.Sprintf("nested more than %d levels deep", maxNested)}
 }
 
-// tooDeep looks for nesting that would make the parser use memory out of proportion, and returns where it is too much.
-// It does not know quotes, and so counts too much rather than too little.
+// findExcessiveNesting returns the offset at which a script is nested deeply enough to make the parser use excessive
+// memory. It ignores quoting, so it may overestimate the depth.
 func tooDeep(text string) (at int, deep bool) {
 	if len(text) < maxNested {
 		return 0, false
@@ -63,7 +63,7 @@ func tooDeep(text string) (at int, deep bool) {
 			row, last = row+1, c
 		default:
 			if word == i {
-				row++ // taken back if it turns out to be any other word
+				row++ // reset later if the word is not a command prefix
 			}
 			last = c
 		}
@@ -71,5 +71,5 @@ func tooDeep(text string) (at int, deep bool) {
 	return 0, false
 }
 
-// prefixes are the words behind which a command still has to begin.
+// commandPrefixes are the keywords and operators that must be followed by another command or term.
 var prefixes = [...]string{"if", "while", "until", "time", "coproc", "function", "!", "{", "-", "+", "~"}

@@ -12,13 +12,13 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// options are those of set and shopt.
+// options holds the shell options controlled by set and shopt.
 type options struct {
 	errexit, nounset, pipefail, xtrace, noglob bool
 	nullglob, dotglob, globstar                bool
 }
 
-// option is an option by its letter or its long name; nil: there is none here.
+// lookup returns a pointer to the option with the given letter or long name, or nil if it is not supported.
 func (o *options) option(name string) *bool {
 	switch name {
 	case "e", "errexit":
@@ -35,7 +35,7 @@ func (o *options) option(name string) *bool {
 	return nil
 }
 
-// flags returns $-.
+// flags returns the value of $-, the letters of the enabled options.
 func (o *options) flags() string {
 	all := ""
 	for _, letter := range []string{"e", "f", "u", "x"} {
@@ -51,13 +51,13 @@ const setUsage = "set [-efux] [-o errexit|noglob|nounset|pipefail|xtrace] [--] [
 // Invocation is the command line of a shell (bash(1), OPTIONS).
 type Invocation struct {
 	Command  bool     // -c: the first operand is the script
-	Stdin    bool     // -s: the script is the standard input, and all operands are its arguments
+	Stdin    bool     // -s: the script is read from standard input, and all operands are its arguments
 	Login    bool     // -l or --login
-	Options  []string // the options that the builtin set takes, such as -e and -o pipefail
+	Options  []string // options to pass to the set builtin, such as -e and -o pipefail
 	Operands []string
 }
 
-// ignoredOptions change nothing here: ksim's shell reads no startup files and has no line editing.
+// ignoredOptions are accepted but have no effect, because ksim's shell reads no startup files and has no line editing.
 var ignoredOptions = []string{"--noprofile", "--norc", "--noediting", "--posix"}
 
 // ParseInvocation parses the arguments that follow the name of a shell. Unknown options are left in Options, so that
@@ -84,7 +84,8 @@ func ParseInvocation(args []string) Invocation {
 	return in
 }
 
-// addLetters adds a group of options such as -euo. Each o takes the next argument; the remaining ones are returned.
+// addLetters parses a group of options such as -euo. Each o consumes the next argument; the remaining arguments are
+// returned.
 func (in *Invocation) addLetters(group string, args []string) []string {
 	sign := group[:1]
 	for _, letter := range group[1:] {
@@ -95,7 +96,7 @@ func (in *Invocation) addLetters(group string, args []string) []string {
 			in.Stdin = true
 		case letter == 'l':
 			in.Login = true
-		case letter == 'i': // whether a shell is interactive follows from its standard input
+		case letter == 'i': // ignored: standard input determines whether a shell is interactive
 		case letter == 'o' && len(args) > 0:
 			in.Options = append(in.Options, sign+"o", args[0])
 			args = args[1:]
@@ -106,8 +107,8 @@ func (in *Invocation) addLetters(group string, args []string) []string {
 	return args
 }
 
-// ShebangOptions returns the options in the first line of a script, such as -e in #!/bin/sh -e. Options that ksim's
-// shell lacks are left out.
+// ShebangOptions returns the options on a script's first line, such as -e in #!/bin/sh -e. Unsupported options are
+// omitted.
 func ShebangOptions(script string) []string {
 	line, _, _ := strings.Cut(script, "\n")
 	line, found := strings.CutPrefix(line, "#!")
@@ -120,7 +121,7 @@ func ShebangOptions(script string) []string {
 	})
 }
 
-// SetOptions applies the options of an Invocation. It returns the exit status of the builtin set.
+// SetOptions applies the options of an Invocation and returns the exit status of the set builtin.
 func (s *Shell) SetOptions(options []string, io program.Streams) int {
 	if len(options) == 0 {
 		return 0
@@ -133,7 +134,7 @@ func (r *runner) set(args []string, io program.Streams) int {
 	if len(args) == 1 {
 		for _, name := range slices.Sorted(maps.Keys(r.Vars)) {
 			if v := r.Vars[name]; v.Set {
-				quoted, _ := syntax.Quote(v.String(), syntax.LangBash) // cannot fail: no text has a zero byte
+				quoted, _ := syntax.Quote(v.String(), syntax.LangBash) // cannot fail: variables never contain NUL bytes
 				fmt.Fprintf(io.Stdout, "%s=%s\n", name, quoted)
 			}
 		}
@@ -175,7 +176,7 @@ func (r *runner) shopt(args []string, io program.Streams) int {
 		switch {
 		case option != nil:
 			*option = args[1] == "-s"
-		case name != "extglob" && name != "expand_aliases": // these are on
+		case name != "extglob" && name != "expand_aliases": // these two options are always enabled
 			r.fail(io, 1, "shopt: %s: invalid shell option name, or one that is not modelled by ksim", name)
 			return 1
 		}
@@ -183,7 +184,7 @@ func (r *runner) shopt(args []string, io program.Streams) int {
 	return 0
 }
 
-// read takes a line of the input; its status is 1 at the end.
+// read implements the read builtin, which reads one line into variables. It returns 1 at EOF.
 func (r *runner) read(args []string, io program.Streams) int {
 	raw := false
 	array := ""
@@ -195,7 +196,7 @@ func (r *runner) read(args []string, io program.Streams) int {
 		case (option == "-a" || option == "-ra" || option == "-p" || option == "-rp") && len(names) > 1:
 			raw = raw || option[1] == 'r'
 			names = names[1:]
-			if strings.HasSuffix(option, "a") { // a prompt is for terminals
+			if strings.HasSuffix(option, "a") { // the prompt of -p is ignored, because it is only shown on a terminal
 				array = names[0]
 			}
 		default:
@@ -233,7 +234,7 @@ func (r *runner) read(args []string, io program.Streams) int {
 	return 0
 }
 
-// mapfile takes all lines of the input.
+// mapfile implements the mapfile builtin, which reads all input lines into an array.
 func (r *runner) mapfile(args []string, io program.Streams) int {
 	name, trim := "MAPFILE", false
 	for _, arg := range args[1:] {

@@ -10,16 +10,17 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Parse reads a script. vars are the variables of the shell that will run it; nil: nothing is known of them.
+// Parse parses a script. vars are the variables of the shell that will run it, or nil if they are unknown.
 //
-// Bash reads the subscript of an associative array as a text, in m[two words]=1 and ${m[a-b]}, and any other as
-// arithmetic. The parser knows arithmetic alone, so subscripts that are texts are put into quotes before it reads them.
+// Bash treats the subscript of an associative array as a string, as in m[two words]=1 and ${m[a-b]}, and any other
+// subscript as arithmetic. The parser supports only arithmetic, so Parse quotes string subscripts before passing them
+// on.
 func Parse(text string, vars map[string]expand.Variable) (*syntax.File, error) {
 	file, err := parse(text)
 	first := err
 	for mended := 0; err != nil; mended++ {
 		var wrong syntax.ParseError
-		var foreign syntax.LangError // of another shell's language, as a.b
+		var foreign syntax.LangError // syntax of another shell dialect, such as a.b
 		if !errors.As(err, &wrong) && errors.As(err, &foreign) {
 			wrong.Pos = foreign.Pos
 		}
@@ -49,7 +50,7 @@ func parse(text string) (*syntax.File, error) {
 
 var beforeSubscript = regexp.MustCompile(`[A-Za-z_]\w*$`)
 
-// subscript finds the subscript without quotes that a place in a text lies in; from is -1 if there is none.
+// findSubscript returns the bounds of the unquoted array subscript around offset at. from is -1 if there is none.
 func subscript(text string, at int) (from, to int) {
 	for at = min(at, len(text)); at > 0 && text[at-1] != '['; at-- {
 		if strings.IndexByte("]\"'\n", text[at-1]) >= 0 {
@@ -58,13 +59,14 @@ func subscript(text string, at int) (from, to int) {
 	}
 	length := strings.IndexAny(text[at:], "]\"'\n")
 	if at == 0 || length < 1 || text[at+length] != ']' ||
-		!beforeSubscript.MatchString(text[:at-1]) && !strings.HasPrefix(text[at+length:], "]=") { // as in m=([a b]=1)
+		!beforeSubscript.MatchString(text[:at-1]) && !strings.HasPrefix(text[at+length:], "]=") { // a subscript in an array literal has no name before it, as in m=([a b]=1)
 		return -1, -1
 	}
 	return at, at + length
 }
 
-// tablesOf returns what reports whether a variable is an associative array: one already, or declared by the script.
+// associativeArrayPredicate returns a function that reports whether a variable is an associative array, either in vars
+// or by a declaration in the script.
 func tablesOf(file *syntax.File, vars map[string]expand.Variable) func(name string) bool {
 	declared := map[string]bool{}
 	syntax.Walk(file, func(node syntax.Node) bool {
@@ -84,7 +86,7 @@ func tablesOf(file *syntax.File, vars map[string]expand.Variable) func(name stri
 	return func(name string) bool { return declared[name] || vars[name].Kind == expand.Associative }
 }
 
-// quoteKeys puts those subscripts of associative arrays into quotes that can be read as arithmetic, too.
+// quoteKeys quotes the subscripts of associative arrays that the parser has read as arithmetic expressions.
 func quoteKeys(text string, file *syntax.File, isTable func(name string) bool) string {
 	var places [][2]uint
 	note := func(name *syntax.Lit, index syntax.ArithmExpr) {
@@ -114,11 +116,11 @@ func quoteKeys(text string, file *syntax.File, isTable func(name string) bool) s
 	return text
 }
 
-// valuesOf follows the name of an associative array where its values are meant as an indexed one.
+// valuesSuffix, appended to the name of an associative array, refers to the array's values as an indexed array.
 const valuesOf = "[values]"
 
-// countElements has ${#m[@]} ask for the values of m: the library that expands it knows only the length of indexed
-// arrays.
+// rewriteLengthExpansions makes ${#m[@]} count the values of the associative array m, because the expand package only
+// supports the length of indexed arrays.
 func countElements(file *syntax.File, isTable func(name string) bool) {
 	syntax.Walk(file, func(node syntax.Node) bool {
 		exp, ok := node.(*syntax.ParamExp)
@@ -132,8 +134,8 @@ func countElements(file *syntax.File, isTable func(name string) bool) {
 	})
 }
 
-// Incomplete reports whether more lines may mend an error of the parser. It does not say so of a here-document whose
-// end is quoted.
+// Incomplete reports whether a parse error could be resolved by more input. Unlike syntax.IsIncomplete, it also
+// recognizes an unclosed here-document with a quoted delimiter.
 func Incomplete(err error) bool {
 	var wrong syntax.ParseError
 	return syntax.IsIncomplete(err) || errors.As(err, &wrong) && strings.HasPrefix(wrong.Text, "unclosed here-document")

@@ -7,7 +7,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// pipeline runs the sides of a | b | c side by side, each in a subshell. It has ended when all of them have.
+// pipeline runs the stages of a | b | c concurrently, each in a subshell, and waits for all of them.
 func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	sides, both := flatten(cmd)
 	last := len(sides) - 1
@@ -35,7 +35,7 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 		})
 		from, ends[i] = out, done
 	}
-	r.proc.Sleep(0) // who writes comes first, as far as it need not wait
+	r.proc.Sleep(0) // let the upstream stages run first, until they block
 	p := r.proc
 	statuses := make([]int, 0, len(sides))
 	status := r.subshell(p).run(sides[last], program.Streams{Stdin: from, Stdout: io.Stdout, Stderr: io.Stderr})
@@ -51,7 +51,7 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	}
 }
 
-// flatten returns the sides of a pipeline, and after which of them standard error goes into the pipe, too.
+// flattenPipeline returns the stages of a pipeline and, for each pipe, whether it also carries standard error (|&).
 func flatten(cmd *syntax.BinaryCmd) (sides []*syntax.Stmt, both []bool) {
 	inner, ok := cmd.X.Cmd.(*syntax.BinaryCmd)
 	if ok && (inner.Op == syntax.Pipe || inner.Op == syntax.PipeAll) && len(cmd.X.Redirs) == 0 && !cmd.X.Negated {

@@ -14,19 +14,19 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// file is a file of the machine that output goes to. What is written at one instant is there at the end of that
-// instant, or of the command. Leaves out: that > empties the file before the command reads it.
+// outputFile is the target of an output redirection. Writes are buffered until the end of the current virtual instant
+// or of the command. Unlike in bash, > does not truncate the file before the command reads it.
 type file struct {
 	machine *hardware.Machine
 	path    string
-	mine    []byte // what the file held after the last write
-	fresh   []byte // not in the file yet
-	opened  bool   // the file is there, or emptied
+	mine    []byte // the file's content after the last flush
+	fresh   []byte // data not yet flushed to the file
+	opened  bool   // the file has been created or truncated, or already existed for appending
 	timer   sim.Timer
 	err     error
 }
 
-// Write implements io.Writer. A disk without space is told of when the file is closed.
+// Write implements io.Writer. A full disk is reported when the file is closed.
 func (f *file) Write(b []byte) (int, error) {
 	f.fresh = append(f.fresh, b...)
 	if !f.timer.Pending() {
@@ -35,7 +35,7 @@ func (f *file) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Put replaces what the file holds. Leaves out: that the output of other commands may be in the same file.
+// Put replaces the file's content, including any output that other commands have written to it.
 func (f *file) Put(content hardware.Content) {
 	f.timer.Stop()
 	f.opened = true
@@ -51,12 +51,12 @@ func (f *file) flush() {
 	now, err := disk.ReadFile(f.path)
 	switch {
 	case f.opened && err != nil:
-		f.fresh = nil // it was removed meanwhile
+		f.fresh = nil // the file has been removed, so discard the output
 		return
 	case f.opened && (len(now) != len(f.mine) || len(now) > 0 && &now[0] != &f.mine[0]):
-		f.mine = slices.Clip(now) // somebody else has written, too
+		f.mine = slices.Clip(now) // another writer has modified the file
 	}
-	if int64(len(f.fresh)) > disk.Room() { // without putting together what would not fit
+	if int64(len(f.fresh)) > disk.Room() { // check first, to avoid building content that would not fit
 		f.fresh, f.err = nil, hardware.ErrNoSpace
 		return
 	}
@@ -78,7 +78,8 @@ func (f *file) close() error {
 	return f.err
 }
 
-// redirect gives a command other streams; the files are to be closed after it. False: it has said what is wrong.
+// redirect applies redirections and returns the new streams and the files that the caller must close after the command.
+// On failure it prints an error and returns false.
 func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (program.Streams, []*file, bool) {
 	var files []*file
 	for _, redir := range list {
@@ -136,7 +137,7 @@ func directed(s program.Streams, to io.Writer, out, errs bool) program.Streams {
 	return s
 }
 
-// duplicate does 2>&1, >&2 and 2>&-.
+// duplicate implements the redirections 2>&1, >&2 and 2>&-.
 func (r *runner) duplicate(s program.Streams, number, word string) (program.Streams, bool) {
 	to := map[string]io.Writer{"1": s.Stdout, "2": s.Stderr, "-": io.Discard}[word]
 	if to == nil {
@@ -146,7 +147,7 @@ func (r *runner) duplicate(s program.Streams, number, word string) (program.Stre
 	return directed(s, to, number != "2", number == "2"), true
 }
 
-// input is what < and its kin read from.
+// openInput returns the pipe for an input redirection: <, a here-document or a here-string.
 func (r *runner) input(redir *syntax.Redirect, word string, streams program.Streams) (*program.Pipe, bool) {
 	switch redir.Op {
 	case syntax.RdrIn:
@@ -191,13 +192,13 @@ func (r *runner) input(redir *syntax.Redirect, word string, streams program.Stre
 	return nil, false
 }
 
-// quotes reports whether the word that ends a here-document is quoted: nothing in the document is expanded then.
+// isQuotedDelimiter reports whether a here-document's delimiter is quoted, which disables expansion in the document.
 func quotes(end *syntax.Word) bool {
 	_, plain := end.Parts[0].(*syntax.Lit)
 	return !plain || strings.Contains(end.Lit(), `\`)
 }
 
-// create opens a file for writing.
+// openOutput opens the target of an output redirection.
 func (r *runner) create(word string, appends bool, streams program.Streams) (io.Writer, bool) {
 	name := r.Path(word)
 	switch {

@@ -13,25 +13,25 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// runner is a shell at work.
+// runner is the interpreter state of a Shell while it executes statements.
 type runner struct {
 	*Shell
 	proc    *sim.Proc
-	cause   sim.EventID        // for the trace: what the shell runs for, a step or the command that has started it
-	tested  int                // conditions around what runs: a failure there is an answer
-	exiting bool               // the shell ends here
-	stays   bool               // only the command that was typed does: it was too much
-	returns bool               // the function, or the file that is read, ends here
-	loops   int                // loops around what runs
-	leave   int                // break, continue: loops still to leave
-	skip    bool               // continue
-	locals  []map[string]saved // variables that functions hide
-	sourced int                // files that are read by source
-	opened  []string           // files of <(...)
-	answers bool               // a $(...) has set the status since the command began
+	cause   sim.EventID        // the trace event of the scenario step or command that started the shell
+	tested  int                // number of enclosing conditions; inside one, a failure does not trigger set -e
+	exiting bool               // the shell is exiting
+	stays   bool               // only the current command is aborted, for exceeding a limit; the shell stays open
+	returns bool               // the current function or sourced file is returning
+	loops   int                // number of enclosing loops
+	leave   int                // number of loops that a break or continue still has to exit
+	skip    bool               // a continue is in progress
+	locals  []map[string]saved // for each active function call, the variables that its locals shadow
+	sourced int                // number of files currently being sourced
+	opened  []string           // temporary files created for <(...)
+	answers bool               // a $(...) has set the exit status during the current command
 }
 
-// stopped reports whether what follows in a list does not run.
+// stopped reports whether an exit, return, break or continue is skipping the remaining statements.
 func (r *runner) stopped() bool { return r.exiting || r.returns || r.leave > 0 || r.skip }
 
 func (r *runner) statements(list []*syntax.Stmt, io program.Streams) {
@@ -48,14 +48,16 @@ func (r *runner) fail(io program.Streams, status int, format string, args ...any
 	r.Status = status
 }
 
-// deepest is how many commands may run inside one another. chosen: far above what scripts need; bash has no limit of
-// its own and dies of its stack.
+// maxDepth limits the nesting of commands. Real bash has no limit and crashes with a stack overflow. A heuristic: the
+// value is far above what scripts need.
 const deepest = 1000
 
-// heavy is how many steps of awk a command counts as. It takes ten times as long as one. chosen: scripts may do more.
+// stepsPerCommand is the budget cost of one shell command, in awk steps. A heuristic: a command takes ten times as long
+// as a step, but is charged less so that scripts can do more.
 const heavy = 3
 
-// afford counts work of the shell. False: it was too much, this has been said, and the shell ends.
+// charge charges work to the shell's budget. If the budget is exceeded, it prints an error, aborts the current command
+// and returns false.
 func (r *runner) afford(kind program.Work, n int, io program.Streams) bool {
 	if r.Budget.Spend(r.proc, kind, n) {
 		return true
@@ -105,7 +107,7 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 		}
 	}
 	if !r.stopped() {
-		r.signals(unredirected) // before set -e acts on the status of an interrupted wait
+		r.signals(unredirected) // run traps before set -e acts on the status of an interrupted wait
 	}
 	if stmt.Negated {
 		if r.Status == 0 {
@@ -127,7 +129,8 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 	}
 }
 
-// writer names who writes the output of a command: a program, or the shell itself.
+// errorPrefix returns the name under which a command's write errors are reported: that of the program, or bash for the
+// shell itself.
 func writer(cmd syntax.Command) string {
 	call, ok := cmd.(*syntax.CallExpr)
 	switch {
@@ -139,7 +142,7 @@ func writer(cmd syntax.Command) string {
 	return call.Args[0].Lit()
 }
 
-// listed reports whether a command is made of others that have been looked at by themselves.
+// isAndOrList reports whether cmd is an && or || list, whose parts have already been checked for failure individually.
 func listed(cmd syntax.Command) bool {
 	binary, ok := cmd.(*syntax.BinaryCmd)
 	return ok && (binary.Op == syntax.AndStmt || binary.Op == syntax.OrStmt)
@@ -187,7 +190,7 @@ func (r *runner) command(cmd syntax.Command, io program.Streams) {
 	}
 }
 
-// Unsupported names what a statement has that the language lacks; "" if nothing.
+// Unsupported returns an error message if a statement uses a shell feature that is not modeled, and "" otherwise.
 func Unsupported(stmt *syntax.Stmt) string {
 	if stmt.Coprocess || stmt.Disown {
 		return "coprocesses are not modelled by ksim"
@@ -220,7 +223,7 @@ func (r *runner) binary(cmd *syntax.BinaryCmd, io program.Streams) {
 	}
 }
 
-// condition runs what decides how a script goes on.
+// condition runs the condition of an if, while or until, and reports whether it succeeded.
 func (r *runner) condition(list []*syntax.Stmt, io program.Streams) bool {
 	r.tested++
 	r.statements(list, io)
@@ -249,7 +252,7 @@ func (r *runner) choosePattern(cmd *syntax.CaseClause, io program.Streams) {
 	}
 	before := r.Status
 	r.Status = 0
-	falls := false // from the item before, by ;&
+	falls := false // the previous item fell through with ;&
 	for _, item := range cmd.Items {
 		matches := falls
 		for _, p := range item.Patterns {
@@ -306,7 +309,7 @@ func (r *runner) call(cmd *syntax.CallExpr, io program.Streams) {
 				return
 			}
 		}
-		if !r.answers { // else the status is that of the last $(...)
+		if !r.answers { // otherwise keep the status of the last $(...)
 			r.Status = 0
 		}
 		return
@@ -325,7 +328,7 @@ func (r *runner) call(cmd *syntax.CallExpr, io program.Streams) {
 	r.execute(args, io)
 }
 
-// unaliased puts what an alias stands for in place of a command's first word.
+// expandAlias replaces the first word of a command with its alias, if it has one.
 func (r *runner) unaliased(words []*syntax.Word, io program.Streams) ([]*syntax.Word, bool) {
 	if len(words) == 0 || r.aliases[words[0].Lit()] == "" {
 		return words, true
@@ -342,12 +345,12 @@ func (r *runner) unaliased(words []*syntax.Word, io program.Streams) ([]*syntax.
 	return append(first, words[1:]...), true
 }
 
-// trace shows a command before it runs, as set -x has it.
+// trace prints a command before it runs, for set -x.
 func (r *runner) trace(args []string, io program.Streams) {
 	fmt.Fprintf(io.Stderr, "+ %s\n", program.CommandLine(args))
 }
 
-// execute runs a command whose words are expanded.
+// execute runs a function, builtin or program with already expanded arguments.
 func (r *runner) execute(args []string, io program.Streams) {
 	if body := r.functions[args[0]]; body != nil {
 		r.invoke(body, args, io)
@@ -360,10 +363,10 @@ func (r *runner) execute(args []string, io program.Streams) {
 	r.program(args, io)
 }
 
-// invoke runs a function.
+// callFunction runs a shell function.
 func (r *runner) invoke(body *syntax.Stmt, args []string, io program.Streams) {
 	params, loops := r.params, r.loops
-	if len(r.locals) > 200 { // chosen: far above what scripts need
+	if len(r.locals) > 200 { // A heuristic: this recursion limit is far above what scripts need.
 		r.fail(io, 1, "%s: maximum function nesting level exceeded (200)", args[0])
 		return
 	}
@@ -378,10 +381,10 @@ func (r *runner) invoke(body *syntax.Stmt, args []string, io program.Streams) {
 	r.returns = false
 }
 
-// sigpipe ends a program that writes to a pipe without a reader.
+// sigpipe is the panic value that terminates a program when it writes to a pipe without a reader.
 type sigpipe struct{}
 
-// program runs a command that is neither a function nor a matter of the shell itself.
+// runProgram runs a command that is neither a function nor an interpreter builtin.
 func (r *runner) program(args []string, io program.Streams) {
 	if r.Examines() {
 		if name := program.ProgramAt(args[0]); r.Find(name) != nil {
@@ -399,8 +402,8 @@ func (r *runner) program(args []string, io program.Streams) {
 	defer func() {
 		if v := recover(); v == (sigpipe{}) {
 			r.Status = program.ExitPipe
-			if r.afford(program.Steps, 0, io) { // else it was no pipe
-				r.exiting = r.exiting || args[0] == "echo" || args[0] == "printf" // it was the shell itself that wrote
+			if r.afford(program.Steps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
+				r.exiting = r.exiting || args[0] == "echo" || args[0] == "printf" // echo and printf are builtins, so SIGPIPE terminates the shell itself
 			}
 		} else if v != nil {
 			panic(v)
@@ -416,7 +419,7 @@ func (r *runner) program(args []string, io program.Streams) {
 			return r.Budget.Spend(r.proc, program.Bytes, n)
 		})}
 	r.Status = command.Run(c)
-	r.afford(program.Steps, 0, io) // a process of its own, as kubectl, does not say that it wrote too much
+	r.afford(program.Steps, 0, io) // report an exceeded budget here, since a separate process such as kubectl does not
 	r.exiting = r.exiting || c.Exit
 	if c.Login != nil && io.Stdin.TTY() != nil {
 		r.Status = r.converse(c.Login, args[0], io)
@@ -425,8 +428,8 @@ func (r *runner) program(args []string, io program.Streams) {
 	}
 }
 
-// tell puts a command into the trace and makes it the cause of all that it does. What a scenario does to prepare its
-// cluster is told by what it does it for: nobody has typed it.
+// traceCommand records a command in the trace and makes it the cause of subsequent events. Commands that a scenario
+// runs to set up its cluster are not recorded, because no user typed them; they keep the existing cause.
 func (r *runner) tell(args []string) (cause sim.EventID) {
 	r.proc.Because(r.cause)
 	if r.cause != 0 && r.proc.Kernel().Trace().Event(r.cause).Level != sim.Fault {

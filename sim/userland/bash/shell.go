@@ -11,52 +11,52 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models bash 5.2 (bash(1)): scripts and their builtins. Leaves out: select, coprocesses, descriptors above 2, traps of
-// other signals than SIGTERM, !N, most options of set and shopt.
+// Models bash 5.2 (bash(1)): scripts and builtins. Leaves out: select, coprocesses, file descriptors above 2, traps for
+// signals other than SIGTERM, history expansion (!N), and most options of set and shopt.
 
-// Shell is a bash: what it keeps from one command to the next.
+// Shell is the state that a bash instance keeps between commands.
 type Shell struct {
 	*program.Environment
-	// Find returns the program of a name, nil if there is none.
+	// Find returns the named program, or nil if there is none.
 	Find func(name string) *program.Program
-	// Login is where a program, as ssh without a command, has led: what follows is typed there.
+	// Login is set when a program, such as ssh without a command, has opened a nested shell in which subsequent commands
+	// must run.
 	Login *program.Login
 	// Exited is set by exit, and by a failure under set -e.
 	Exited bool
-	// Prompt is true where a person types: jobs are told of.
+	// Interactive is true if a user types into the shell. Only interactive shells report job status.
 	Prompt bool
-	// Typed is what a person has typed here, for history.
+	// History holds the commands that the user has typed, for the history builtin.
 	Typed []string
 
-	name      string   // $0
-	params    []string // $1 and on
+	name      string   // the value of $0
+	params    []string // the positional parameters $1, $2, ...
 	functions map[string]*syntax.Stmt
 	aliases   map[string]string
 	options   options
-	onExit    string // trap ... EXIT
-	onError   string // trap ... ERR
+	onExit    string // the command set with trap ... EXIT
+	onError   string // the command set with trap ... ERR
 	traps     *traps
-	process   *hardware.Process // whose main program this is; nil: of none
+	process   *hardware.Process // the process whose main program this shell is, if any
 	jobs      []*job
-	outer     []*job // those of the shell around a subshell: seen there, but not waited for
+	outer     []*job // the parent shell's jobs, which a subshell can list but not wait for
 	started   int    // $!, the PID of the last job
 	pipe      []int
-	since     sim.Time // when its first command began, for SECONDS; whoever only looks at the prompt changes nothing
+	since     sim.Time // when the first command started, for $SECONDS; merely showing a prompt does not set it
 }
 
-// New returns a shell in an environment that runs what find finds.
+// New returns a shell that runs in env and looks up programs with find.
 func New(env *program.Environment, find func(name string) *program.Program) *Shell {
 	return &Shell{Environment: env, Find: find, name: "bash", traps: &traps{}}
 }
 
-// WithParams gives a shell its $0, $1 and on, and returns it.
+// WithParams sets $0 and the positional parameters, and returns the shell.
 func (s *Shell) WithParams(name string, params []string) *Shell {
 	s.name, s.params = name, params
 	return s
 }
 
-// Twin returns another shell in the same place, with the same directory, variables, functions and jobs. Neither sees
-// what the other does from now on.
+// Fork returns an independent copy of the shell with the same machine, directory, variables, functions and jobs.
 func (s *Shell) Twin() *Shell {
 	twin := *s
 	twin.Environment = s.Clone()
@@ -65,7 +65,7 @@ func (s *Shell) Twin() *Shell {
 	return &twin
 }
 
-// Run runs statements as process p; the exit status is in Status then.
+// Run executes statements in process p and stores the exit status in Status.
 func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	if s.since == 0 {
 		s.since = p.Now()
@@ -75,7 +75,7 @@ func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	s.Exited = s.Exited || r.exiting && !r.stays
 }
 
-// End runs what trap has left for the end of the shell.
+// RunExitTrap runs the shell's EXIT trap, if one is set.
 func (s *Shell) End(p *sim.Proc, io program.Streams) {
 	if text := s.onExit; text != "" {
 		status := s.Status
@@ -88,11 +88,12 @@ func (s *Shell) End(p *sim.Proc, io program.Streams) {
 	}
 }
 
-// Execute runs a command for a program, in an environment: not a function, nor what only a shell can do.
+// Execute runs a command in env on behalf of another program and returns its exit status. Shell functions and
+// shell-only builtins are not available.
 func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io program.Streams) int {
 	inner := New(env, s.Find)
 	r := &runner{Shell: inner, proc: p, cause: p.Kernel().Cause()}
-	if slices.Contains([]string{"test", "[", "kill"}, args[0]) { // these builtins are programs, too
+	if slices.Contains([]string{"test", "[", "kill"}, args[0]) { // these builtins also exist as standalone programs
 		r.execute(args, io)
 	} else {
 		r.program(args, io)
@@ -101,13 +102,13 @@ func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io
 	return env.Status
 }
 
-// Replace runs a command as the main program of the shell's process, as exec does.
+// Replace runs a command as the main program of the shell's process, like exec.
 func (s *Shell) Replace(p *sim.Proc, args []string, io program.Streams) int {
 	s.MainProcess = s.process
 	return s.Execute(p, s.Environment, args, io)
 }
 
-// subshell returns a runner that leaves nothing of what it does to this one, run by process p.
+// subshell returns a runner for process p whose state changes do not affect r.
 func (r *runner) subshell(p *sim.Proc) *runner {
 	inner := *r.Shell
 	inner.Environment = r.Clone()
@@ -119,13 +120,13 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner.traps = &traps{}
 	inner.process = nil
 	sub := &runner{Shell: &inner, proc: p, cause: r.cause, tested: r.tested}
-	if len(r.locals) > 0 { // still in a function, whose variables are copies now
+	if len(r.locals) > 0 { // the subshell is still inside a function, but has its own copy of the variables
 		sub.locals = []map[string]saved{{}}
 	}
 	return sub
 }
 
-// run runs a statement in a subshell to its end and returns the exit status.
+// runToExit runs a statement as the entire body of a subshell, including the EXIT trap, and returns the exit status.
 func (r *runner) run(stmt *syntax.Stmt, io program.Streams) int {
 	r.statement(stmt, io)
 	r.End(r.proc, io)

@@ -13,7 +13,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// test does [[ ]] and returns its exit status.
+// test implements [[ ]] and returns its exit status.
 func (r *runner) test(expr syntax.TestExpr, io program.Streams) int {
 	holds, problem := r.holds(expr, io)
 	switch {
@@ -64,7 +64,7 @@ func (r *runner) holds(expr syntax.TestExpr, io program.Streams) (holds bool, pr
 		if x.Op == syntax.TsReMatch {
 			return r.finds(left, right)
 		}
-		if slices.Contains(numeric, x.Op.String()) { // [[ has expressions there
+		if slices.Contains(numeric, x.Op.String()) { // in [[, numeric operands are arithmetic expressions
 			left, right = r.value(left, io), r.value(right, io)
 		}
 		return r.compare(left, x.Op.String(), right)
@@ -72,7 +72,8 @@ func (r *runner) holds(expr syntax.TestExpr, io program.Streams) (holds bool, pr
 	return false, "syntax error"
 }
 
-// value is what an operand of a comparison of numbers is worth.
+// evalNumericOperand evaluates an operand of a numeric comparison as arithmetic. An invalid expression is returned
+// unchanged.
 func (r *runner) value(operand string, io program.Streams) string {
 	expr, err := syntax.NewParser().Arithmetic(strings.NewReader(operand))
 	if err != nil || expr == nil {
@@ -87,7 +88,7 @@ func (r *runner) value(operand string, io program.Streams) string {
 	return operand
 }
 
-// finds does =~, which leaves what it found in BASH_REMATCH.
+// matchRegexp implements =~ and stores the match in BASH_REMATCH.
 func (r *runner) finds(text, expr string) (bool, string) {
 	re, err := regexp.Compile(expr)
 	if err != nil {
@@ -98,7 +99,7 @@ func (r *runner) finds(text, expr string) (bool, string) {
 	return found != nil, ""
 }
 
-// bracket does [ and test (test(1)) and returns its exit status.
+// testBuiltin implements [ and test (see test(1)) and returns the exit status.
 func (r *runner) bracket(args []string, io program.Streams) int {
 	name, rest := args[0], args[1:]
 	if name == "[" {
@@ -122,9 +123,10 @@ func (r *runner) bracket(args []string, io program.Streams) int {
 	return 0
 }
 
-// question judges the words of test, by their number as POSIX has it; -o binds less than -a.
+// evalTestArgs evaluates the arguments of test according to their number, as POSIX specifies. -o has lower precedence
+// than -a.
 func (r *runner) question(args []string) (holds bool, problem string) {
-	if !r.Budget.Spend(r.proc, program.Steps, len(args)/50) { // chosen: all words are looked at, at each level
+	if !r.Budget.Spend(r.proc, program.Steps, len(args)/50) { // A heuristic: the cost of scanning all arguments at each recursion level.
 		return false, ""
 	}
 	if len(args) > 3 || len(args) == 3 && args[0] != "!" && !isBinary(args[1]) {
@@ -159,14 +161,14 @@ func (r *runner) question(args []string) (holds bool, problem string) {
 	return false, "too many arguments"
 }
 
-// numeric are the comparisons of numbers.
+// numericOperators are the integer comparison operators of test.
 var numeric = []string{"-eq", "-ne", "-lt", "-le", "-gt", "-ge"}
 
 func isBinary(op string) bool {
 	return slices.Contains(numeric, op) || slices.Contains([]string{"=", "==", "!=", "<", ">", "-nt", "-ot"}, op)
 }
 
-// unary answers a question about a file, a text or a variable.
+// evalUnaryTest evaluates a unary test of a file, string or variable.
 func (r *runner) unary(op, operand string) (holds bool, problem string) {
 	disk, path := r.Machine.Disk(), r.Path(operand)
 	switch op {
@@ -182,7 +184,7 @@ func (r *runner) unary(op, operand string) (holds bool, problem string) {
 	case "-v":
 		return environ{r}.Get(operand).Set, ""
 	case "-t", "-L", "-h", "-S", "-p", "-b", "-c":
-		return false, "" // no terminal reads along, and machines have no links, sockets, devices
+		return false, "" // terminals, links, sockets, named pipes and devices are not modeled for these tests
 	}
 	return false, op + ": unary operator expected"
 }

@@ -12,10 +12,11 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// attributes are what declare and its kin say of a variable.
+// attributes are the variable attributes set by declare, export, local and readonly.
 type attributes struct{ exported, readonly, table, local, unexport bool }
 
-// saved is a variable as it was outside of a function, or before a command that has one of its own.
+// savedVariable is the previous state of a variable that is shadowed by a function's local or by a per-command
+// assignment.
 type saved struct {
 	value expand.Variable
 	there bool
@@ -29,7 +30,7 @@ func (r *runner) save(in map[string]saved, name string) {
 }
 
 func (r *runner) restore(from map[string]saved) {
-	for name, was := range from { // any order: each by itself
+	for name, was := range from { // any order: each variable is restored independently
 		if was.there {
 			r.Vars[name] = was.value
 		} else {
@@ -38,7 +39,7 @@ func (r *runner) restore(from map[string]saved) {
 	}
 }
 
-// declare does export, readonly, local and declare.
+// declare implements export, readonly, local and declare.
 func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 	variant := cmd.Variant.Value
 	inFunction := len(r.locals) > 0
@@ -59,7 +60,7 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 		if !ok {
 			return
 		}
-		for _, word := range words { // options, and assignments that a variable holds
+		for _, word := range words { // each word is an option, or an assignment produced by expansion
 			if name, value, assigns := strings.Cut(word, "="); syntax.ValidName(name) {
 				failed = !r.assign(&syntax.Assign{Name: &syntax.Lit{Value: name}, Naked: !assigns,
 					Value: &syntax.Word{Parts: []syntax.WordPart{&syntax.SglQuoted{Value: value}}}}, io, attr) || failed
@@ -80,7 +81,7 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 	}
 }
 
-// read takes options as -x and -ra; false: one of them is unknown.
+// parseOptions applies an option word such as -x or -ra. It returns false if an option is unknown.
 func (a *attributes) read(word string) bool {
 	if len(word) < 2 || word[0] != '-' {
 		return false
@@ -97,7 +98,7 @@ func (a *attributes) read(word string) bool {
 			a.table = true
 		case 'g':
 			a.local = false
-		case 'a', 'p', 'i': // -a: its values say so; -i: what is assigned is a number anyway where it is used as one
+		case 'a', 'p', 'i': // ignored: arrays (-a) are inferred from the value, and integers (-i) are converted on use
 		default:
 			return false
 		}
@@ -105,7 +106,7 @@ func (a *attributes) read(word string) bool {
 	return true
 }
 
-// list shows variables as declare -p does.
+// listVariables prints variables like declare -p.
 func (r *runner) list(attr attributes, io program.Streams) {
 	for _, name := range slices.Sorted(maps.Keys(r.Vars)) {
 		v := r.Vars[name]
@@ -120,7 +121,7 @@ func (r *runner) list(attr attributes, io program.Streams) {
 	}
 }
 
-// assign gives a variable a value, an element, or attributes; false: it has said what is wrong.
+// assign sets a variable's value, an array element, or attributes. On failure it prints an error and returns false.
 func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) bool {
 	name := a.Name.Value
 	if r.Vars[name].ReadOnly && !a.Naked {
@@ -128,7 +129,7 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) b
 		return false
 	}
 	v := r.Vars[name]
-	if attr.local { // the value is still that of the variable outside: local x=$x
+	if attr.local { // the outer variable stays visible while the value is expanded, as in local x=$x
 		v = expand.Variable{}
 	}
 	ok := true
@@ -165,8 +166,8 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) b
 	return true
 }
 
-// copied returns how many steps it counts as to make a variable anew, which is done to add to it or to change an
-// element. chosen: about the time that the copy takes here.
+// copyCost returns the number of steps charged for copying a variable, which happens on every append or element
+// assignment. An estimate of the simulator's own copying time; not measured.
 func copied(v expand.Variable, a *syntax.Assign) int {
 	if !a.Append && a.Index == nil {
 		return 0
@@ -174,7 +175,7 @@ func copied(v expand.Variable, a *syntax.Assign) int {
 	return len(v.Str)/bytesInStep + len(v.List)/200 + len(v.Map)/50
 }
 
-// array is NAME=(...) or NAME+=(...).
+// assignArray implements NAME=(...) and NAME+=(...).
 func (r *runner) array(v expand.Variable, a *syntax.Assign, table bool, io program.Streams) (expand.Variable, bool) {
 	table = table || v.Kind == expand.Associative
 	next := expand.Variable{Set: true, Exported: v.Exported, Kind: expand.Indexed, List: []string{}}
@@ -207,7 +208,7 @@ func (r *runner) array(v expand.Variable, a *syntax.Assign, table bool, io progr
 	return next, true
 }
 
-// element is NAME[INDEX]=VALUE.
+// assignElement implements NAME[INDEX]=VALUE.
 func (r *runner) element(v expand.Variable, a *syntax.Assign, io program.Streams) (expand.Variable, bool) {
 	value, ok := r.literal(a.Value, io)
 	if !ok {
@@ -248,7 +249,7 @@ func (r *runner) element(v expand.Variable, a *syntax.Assign, io program.Streams
 	return put(v, index, value), true
 }
 
-// after is the index behind an array's last element.
+// nextIndex returns the index after an array's last element.
 func after(v expand.Variable) int {
 	if len(v.Indexes) > 0 {
 		return v.Indexes[len(v.Indexes)-1] + 1
@@ -256,9 +257,9 @@ func after(v expand.Variable) int {
 	return len(v.List)
 }
 
-// put sets an element of an array that nobody shares.
+// setElement sets an element of an indexed array in place. The array's storage must not be shared.
 func put(v expand.Variable, index int, value string) expand.Variable {
-	if v.Indexes == nil && index > len(v.List) { // from now on it has gaps
+	if v.Indexes == nil && index > len(v.List) { // the array becomes sparse, so it needs explicit indexes
 		v.Indexes = make([]int, len(v.List))
 		for i := range v.Indexes {
 			v.Indexes[i] = i

@@ -8,10 +8,10 @@ import (
 	"github.com/benhoyt/goawk/parser"
 )
 
-// Models awk as POSIX has it, by github.com/benhoyt/goawk. Leaves out: what reaches past standard input and output
-// (system, pipes, files by print > and getline <), FILENAME, and FNR with several files.
+// Models POSIX awk, using github.com/benhoyt/goawk. Leaves out: I/O other than standard input and output (system,
+// pipes, print > and getline <), FILENAME, and FNR with several files.
 
-// awkOutside finds in a program what would look past the simulation, and names it.
+// awkUnsupportedPattern matches awk features that would reach outside the simulation.
 var awkOutside = regexp.MustCompile(`\b(FILENAME|system|srand\(\s*\))`)
 
 func awk(c *call) int {
@@ -62,7 +62,7 @@ func awk(c *call) int {
 		text, found := c.Input(args)
 		ok, input = found, strings.NewReader(text)
 	}
-	machine, _ := interp.New(program) // cannot fail: it is never refused
+	machine, _ := interp.New(program) // cannot fail: New accepts every parsed program
 	asked := &awkPatience{patience{c, mostOfAwk}}
 	status, err := machine.ExecuteContext(asked, &interp.Config{Stdin: input, Output: c.Stdout,
 		Error: c.Stderr, Argv0: "awk", Vars: vars, Environ: environment,

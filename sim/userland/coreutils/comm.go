@@ -8,7 +8,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// comm prints three columns: the lines of the first file only, those of the second only, and those of both.
+// comm prints three columns: lines only in the first file, lines only in the second, and lines in both.
 func comm(c *call) int {
 	o := newOptions(c)
 	hidden := [3]*bool{o.flag("1", "first"), o.flag("2", "second"), o.flag("3", "both")}
@@ -62,7 +62,7 @@ func comm(c *call) int {
 	return c.Failf(1, "comm: input is not in sorted order")
 }
 
-// readable is strings (binutils 2.42).
+// runStrings implements the strings command (binutils 2.42).
 func readable(c *call) int {
 	o := newOptions(c)
 	least := o.IntP("bytes", "n", 4, "")
@@ -92,7 +92,7 @@ func readable(c *call) int {
 
 func uname(c *call) int {
 	name := c.Env.Machine.Name
-	if c.Env.HostPath != nil { // a container has a name of its own, and the machine's kernel
+	if c.Env.HostPath != nil { // a container has its own host name but shares the machine's kernel
 		name = c.Env.Lookup("HOSTNAME")
 	}
 	facts := [][3]string{{"s", "kernel-name", "Linux"}, {"n", "nodename", name},

@@ -10,9 +10,8 @@ import (
 )
 
 // Models the commands of coreutils 9, grep 3, findutils and sed 4 (their manuals) as far as runbooks use them. Leaves
-// out: owners and modes but the right to execute (everybody is root, and root may do everything), links, dates of files
-// set by hand, and that they hold back what they write into a pipe until it is 4 KiB (grep --line-buffered, sed -u:
-// here that is always so).
+// out: owners and all permissions except execute (every user is root), links, setting file timestamps, and the 4 KiB
+// buffering of output to a pipe (commands always behave like grep --line-buffered or sed -u).
 
 type call = program.Call
 
@@ -78,7 +77,7 @@ func Programs() []*program.Program {
 	}
 }
 
-// options are the flags of a call. One that is not listed is an error that names it.
+// options is the flag set of one command invocation. An undefined flag is reported as not modeled.
 type options struct {
 	*pflag.FlagSet
 	call *call
@@ -90,10 +89,11 @@ func newOptions(c *call) options {
 	return options{flags, c}
 }
 
-// flag defines a flag by its letter and its long name.
+// flag defines a boolean flag with a one-letter and a long name.
 func (o options) flag(letter, name string) *bool { return o.BoolP(name, letter, false, "") }
 
-// parse returns the arguments that are no flags; status is the exit status where it is false.
+// parse parses the flags and returns the positional arguments. On failure it prints an error and returns false; status
+// is the exit status for that case.
 func (o options) parse(status int) (args []string, ok bool) {
 	err := o.Parse(o.call.Args[1:])
 	if err == nil {
@@ -118,8 +118,8 @@ func printLines(c *call, list []string) {
 	}
 }
 
-// regular makes a pattern of RE2 of a POSIX one: a basic one (grep, sed) has \( \) \{ \} \| \+ \? where an extended one
-// has the characters alone.
+// posixToRE2 converts a POSIX regular expression to RE2 syntax. A basic expression (grep, sed) writes \( \) \{ \} \| \+
+// \? where an extended one omits the backslash.
 func regular(pattern string, extended bool) string {
 	if extended {
 		return words(pattern)
@@ -164,7 +164,7 @@ func regular(pattern string, extended bool) string {
 	return words(b.String())
 }
 
-// words replaces the ends of words, which RE2 does not tell apart.
+// convertWordBoundaries replaces \< and \> with \b, because RE2 does not distinguish the start and end of a word.
 func words(pattern string) string {
 	return strings.NewReplacer(`\\`, `\\`, `\<`, `\b`, `\>`, `\b`).Replace(pattern)
 }

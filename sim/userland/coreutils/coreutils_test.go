@@ -20,7 +20,7 @@ const manifest = `spec:
 `
 
 func TestSedEditsAsGNUSedDoes(t *testing.T) {
-	for script, want := range map[string]string{ // any order: independent
+	for script, want := range map[string]string{ // any order: the test cases are independent
 		"s/a/X/":                       "bXnana\ncherry\n",
 		"s/a/X/g":                      "bXnXnX\ncherry\n",
 		"s/a/X/2":                      "banXna\ncherry\n",
@@ -50,7 +50,7 @@ func TestSedEditsAsGNUSedDoes(t *testing.T) {
 }
 
 func TestSedSaysWhatIsWrongWithAScript(t *testing.T) {
-	for script, want := range map[string]string{ // any order: independent
+	for script, want := range map[string]string{ // any order: the test cases are independent
 		"s/a/b":    "char 5: unterminated `s' command",
 		"k":        "char 1: unknown command: `k'",
 		"b end":    "char 1: the command `b' is not modelled by ksim",
@@ -63,7 +63,7 @@ func TestSedSaysWhatIsWrongWithAScript(t *testing.T) {
 	}
 }
 
-// run types a command that touches no files.
+// run executes a command that does not access files and returns its combined output and exit status.
 func run(stdin string, args ...string) (out string, status int) {
 	var stdout, stderr bytes.Buffer
 	c := &call{Args: args, Env: &program.Environment{Budget: &program.Budget{}}}

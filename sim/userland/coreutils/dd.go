@@ -9,7 +9,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// dd copies blocks (dd(1), coreutils 9.4). Leaves out: conversions of the text, and flags that say nothing of syncing.
+// dd copies blocks (dd(1), coreutils 9.4). Data conversions and flags unrelated to syncing are not modeled.
 func dd(c *call) int {
 	from := ""
 	to := ""
@@ -34,7 +34,7 @@ func dd(c *call) int {
 			skip, err = blocks(value)
 		case "status":
 			quiet = value == "none"
-		case "conv", "oflag", "iflag": // but for these, what is written counts as it is
+		case "conv", "oflag", "iflag": // only the sync options have an effect; the data is never converted
 			syncs = syncs || strings.Contains(value, "fsync") || strings.Contains(value, "fdatasync") ||
 				name == "oflag" && strings.Contains(value, "sync")
 		default:
@@ -82,7 +82,7 @@ func dd(c *call) int {
 	if to != "" && to != "/dev/null" && c.Env.Machine.Disk().WriteFile(c.Env.Path(to), []byte(kept.String())) != nil {
 		status = c.Failf(1, "dd: error writing '%s': No space left on device", to)
 	} else if syncs && to != "" && to != "/dev/null" {
-		_ = syncFile(c, to) // cannot fail: it was just written
+		_ = syncFile(c, to) // cannot fail: the file was just written
 	}
 	if !quiet {
 		c.Failf(0, "%d+%d records in\n%[1]d+%[2]d records out\n%d bytes%s copied, 0.0001 s, %d MB/s", full, partial, written,
@@ -91,7 +91,7 @@ func dd(c *call) int {
 	return status
 }
 
-// inUnits is what stands behind a number of bytes: (1.0 kB, 1.0 KiB).
+// formatByteUnits returns the suffix that dd prints after a byte count, such as " (1.0 kB, 1.0 KiB)".
 func inUnits(n int64) string {
 	shown := func(base int64, units []string) string {
 		tenths, unit := n*10, 0
@@ -113,7 +113,7 @@ func inUnits(n int64) string {
 	return " (" + decimal + ", " + shown(1024, []string{"B", "KiB", "MiB", "GiB"}) + ")"
 }
 
-// blocks reads a number with a unit: 4k, 1M, 10MB.
+// parseSize parses a number with an optional unit, such as 4k, 1M or 10MB.
 func blocks(text string) (int64, error) {
 	digits := strings.TrimRight(text, "cwbkKMGBiP")
 	n, err := strconv.ParseInt(digits, 10, 64)
@@ -128,7 +128,7 @@ func blocks(text string) (int64, error) {
 	return n * unit, nil
 }
 
-// syncFiles writes what is only in memory to the disk (sync(1), coreutils 9.4).
+// syncFiles implements sync, which flushes cached writes to disk (sync(1), coreutils 9.4).
 func syncFiles(c *call) int {
 	o := newOptions(c)
 	data, system := o.flag("d", "data"), o.flag("f", "file-system")
@@ -154,12 +154,12 @@ func syncFiles(c *call) int {
 	if *system && status == 0 || len(files) == 0 {
 		done := sim.NewFuture[bool]()
 		disk.SyncSystem(c.Proc.Scope(), func() { done.Resolve(true, nil) })
-		_, _ = done.Await(c.Proc, sim.Forever) // cannot fail
+		_, _ = done.Await(c.Proc, sim.Forever) // cannot fail: there is no deadline
 	}
 	return status
 }
 
-// syncFile waits until a file is on the disk. Errors: it does not exist.
+// syncFile blocks until a file has been flushed to disk. It returns an error if the file does not exist.
 func syncFile(c *call, name string) error {
 	done := sim.NewFuture[bool]()
 	c.Env.Machine.Disk().Sync(c.Env.Path(name), c.Proc.Scope(), func(err error) { done.Resolve(true, err) })

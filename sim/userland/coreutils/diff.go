@@ -9,10 +9,10 @@ import (
 	"github.com/pmezard/go-difflib/difflib"
 )
 
-// Models diff (diffutils 3.10): two files, or with -r two directories, in the normal and the unified form. Leaves out:
-// other forms, and which of several equally short ways from one text to the other it shows.
+// Models diff (diffutils 3.10): comparing two files, or two directories with -r, in normal and unified format. Leaves
+// out: other formats, and GNU diff's choice among equally short edit scripts.
 
-// comparison is what diff was asked for.
+// diffRun holds the options of one diff invocation.
 type comparison struct {
 	*call
 	unified, brief, recursive, newFile *bool
@@ -24,7 +24,7 @@ func diff(c *call) int {
 	d := comparison{call: c, unified: o.flag("u", "unified"), brief: o.flag("q", "brief"),
 		recursive: o.flag("r", "recursive"), newFile: o.flag("N", "new-file"), blanks: o.flag("w", "ignore-all-space"),
 		noCase: o.flag("i", "ignore-case")}
-	o.String("color", "", "") // there is none
+	o.String("color", "", "") // ignored: output is never colored
 	o.Lookup("color").NoOptDefVal = "auto"
 	names, ok := o.parse(exitTrouble)
 	switch {
@@ -48,7 +48,7 @@ func diff(c *call) int {
 	return d.files(a, b, "")
 }
 
-// directories compares what lies in two of them.
+// compareDirs compares the entries of two directories and returns the exit status.
 func (d *comparison) directories(a, b string) int {
 	disk := d.Env.Machine.Disk()
 	before, after := disk.Entries(d.Env.Path(a)), disk.Entries(d.Env.Path(b))
@@ -81,7 +81,7 @@ func (d *comparison) directories(a, b string) int {
 	return status
 }
 
-// text returns a file's lines, with their ends.
+// readLines returns the lines of a file, including their newlines.
 func (d *comparison) text(name string) (lines []string, ok bool) {
 	if *d.newFile && !d.Env.Machine.Disk().Exists(d.Env.Path(name)) {
 		return nil, true
@@ -96,7 +96,7 @@ func (d *comparison) text(name string) (lines []string, ok bool) {
 	return lines, ok
 }
 
-// files compares two files; head stands before their differences.
+// compareFiles compares two files and returns the exit status. If they differ, head is printed before the differences.
 func (d *comparison) files(a, b, head string) int {
 	before, okA := d.text(a)
 	after, okB := d.text(b)
@@ -148,18 +148,19 @@ func (d *comparison) files(a, b, head string) int {
 	return 1
 }
 
-// mostPairs is how many pairs of equal lines are looked at. chosen: a second's work.
+// maxEqualPairs limits the number of pairs of equal lines that diff examines. An estimate of one second of work; not
+// measured.
 const mostPairs = 10_000_000
 
-// distinct makes the lines that two files begin and end with tell apart from all others, so that they cost nothing to
-// compare. If what lies between has too many equal lines, it counts as changed altogether, as for diff with
-// --speed-large-files.
+// diffKeys returns comparison keys for the lines of two files. The lines of the common prefix and suffix get unique
+// keys, which makes them cheap to match. If the middle part has too many equal lines, all of it is treated as changed,
+// as with diff --speed-large-files.
 func distinct(a, b []string) ([]string, []string) {
 	from, most := 0, min(len(a), len(b))
 	for from < most && a[from] == b[from] {
 		from++
 	}
-	same := 0 // at the end
+	same := 0 // length of the common suffix
 	for same < most-from && a[len(a)-1-same] == b[len(b)-1-same] {
 		same++
 	}
@@ -195,7 +196,7 @@ func (d *comparison) lines(mark string, list []string) {
 	}
 }
 
-// date is what diff -u says of a file.
+// modTime returns a file's modification time as diff -u prints it.
 func (d *comparison) date(name string) string {
 	at := d.Env.Machine.Datacenter().Kernel().Wall(d.Env.Machine.Disk().Modified(d.Env.Path(name)))
 	return at.UTC().Format("2006-01-02 15:04:05.000000000 -0700")
@@ -211,7 +212,7 @@ func unifiedRange(from, to int) string {
 	return fmt.Sprintf("%d,%d", from+1, to-from)
 }
 
-// normal writes a difference as diff does without options.
+// printNormal prints one change in diff's default format.
 func (d *comparison) normal(op difflib.OpCode, before, after []string) {
 	span := func(from, to int) string {
 		if to-from <= 1 {

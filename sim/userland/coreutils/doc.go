@@ -1,8 +1,8 @@
-// Package coreutils has the commands on files and text that courses and runbooks use: those of coreutils, grep, sed and
-// find.
+// Package coreutils provides the file and text commands that courses and runbooks use: GNU coreutils, grep, sed, find,
+// diff, awk and jq.
 //
-// They work on the files of the machine where they are typed. What always holds: an option that is not modelled is
-// refused by name, never ignored unless its effect cannot be seen here.
+// The commands operate on the files of the machine on which they run. An option that is not modeled is rejected by
+// name; it is ignored only if it would have no visible effect.
 //
 // Start reading at Programs.
 package coreutils

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// withBelow returns directories, each followed by those in it.
+// withSubdirs returns the directories, each followed recursively by its subdirectories.
 func withBelow(c *call, dirs []string) (all []string) {
 	for _, dir := range dirs {
 		all = append(all, dir)
@@ -20,7 +20,7 @@ func withBelow(c *call, dirs []string) (all []string) {
 	return all
 }
 
-// usage is a call of du.
+// duRun holds the options of one du invocation.
 type usage struct {
 	*call
 	every, sum, human bool
@@ -36,7 +36,7 @@ func du(c *call) int {
 	if !ok {
 		return 1
 	}
-	if on, _ := o.GetBool("total"); on { // the flag exists
+	if on, _ := o.GetBool("total"); on { // GetBool cannot fail: the flag is defined above
 		return c.Failf(1, "du: the option -c is not modelled by ksim")
 	}
 	if len(names) == 0 {
@@ -53,10 +53,10 @@ func du(c *call) int {
 	return status
 }
 
-// block is what a file system gives out at once, in KiB.
+// blockSizeKiB is the file system's allocation unit.
 const block = 4
 
-// measure returns how many KiB a file or directory takes, and prints what was asked for.
+// measure returns the disk usage of a file or directory in KiB, and prints the lines that the options call for.
 func (u *usage) measure(name string, top bool) (kib int64) {
 	disk, full := u.Env.Machine.Disk(), u.Env.Path(name)
 	dir := u.Env.IsDir(full)
@@ -78,7 +78,7 @@ func (u *usage) measure(name string, top bool) (kib int64) {
 	return kib
 }
 
-// short writes a size as -h does: 4.0K, 62M.
+// humanSize formats a size like du -h, for example 4.0K or 62M.
 func short(kib int64) string {
 	units := "KMGT"
 	tenths := kib * 10

@@ -7,24 +7,24 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// How much a program may do in one call, in instructions. chosen: a thousand times what scripts do.
+// Instruction limits for one invocation of awk or jq. A heuristic: about a thousand times what scripts need.
 const (
 	mostOfAwk = 15_000_000
 	mostOfJq  = 3_000_000
 )
 
-// patience ends a loop of awk or jq that never would: a person who has typed one goes on at the prompt, and a session
-// replays as it was typed. It is the context.Context that both libraries ask now and then whether to go on. How much
-// memory they take is no concern of the simulation.
+// instructionLimiter is a context.Context that terminates endless loops in awk and jq, whose interpreters poll it
+// regularly. Because it counts instructions rather than time, a session replays deterministically. It does not limit
+// memory.
 type patience struct {
 	call *call
-	left int // instructions
+	left int // instructions left before termination
 }
 
 func (*patience) Deadline() (at time.Time, ok bool) { return at, false }
 func (*patience) Value(any) any                     { return nil }
 
-// Done is asked by jq at each instruction (env.Next in gojq's execute.go).
+// Done counts one instruction, because gojq calls it for each one (env.Next in gojq's execute.go).
 func (p *patience) Done() <-chan struct{} {
 	p.spend(1)
 	return nil
@@ -35,11 +35,12 @@ func (*patience) Err() error { return nil }
 func (p *patience) spend(n int) {
 	p.left -= n
 	if p.left < 0 {
-		p.call.Spend(program.Steps, math.MaxInt32) // the shell ends it, as a loop of its own
+		p.call.Spend(program.Steps, math.MaxInt32) // exhaust the budget so that the shell terminates the program like any runaway loop
 	}
 }
 
-// awkPatience is asked for Err every 1000 instructions, once Done is closed (checkContextNow in goawk's newexecute.go).
+// awkInstructionLimiter counts instructions in Err, which goawk calls every 1000 instructions once Done is closed
+// (checkContextNow in goawk's newexecute.go).
 type awkPatience struct{ patience }
 
 func (*awkPatience) Done() <-chan struct{} {

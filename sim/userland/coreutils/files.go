@@ -9,7 +9,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// exitTrouble is what ls, grep and others return for serious trouble.
+// exitTrouble is the exit status that ls, grep and others use for serious errors.
 const exitTrouble = 2
 
 func ls(c *call) int {
@@ -91,7 +91,7 @@ func ls(c *call) int {
 	return status
 }
 
-// within is the full path of what stands in a directory, or was typed with its whole path.
+// resolveIn returns the full path of name, which is either absolute or relative to dir.
 func within(c *call, dir, name string) string {
 	if path.IsAbs(name) || strings.HasPrefix(name, "~") {
 		return c.Env.Path(name)
@@ -99,7 +99,7 @@ func within(c *call, dir, name string) string {
 	return path.Join(dir, name)
 }
 
-// details are mode, links, owner, size and date of a file, as ls -l has them.
+// longListing returns the mode, link count, owner, size and date of a file as ls -l prints them.
 func details(c *call, full string) string {
 	disk := c.Env.Machine.Disk()
 	mode, size := "-rw-r--r-- 1", disk.Size(full)
@@ -114,7 +114,8 @@ func details(c *call, full string) string {
 		strconv.FormatInt(size, 10) + " " + at
 }
 
-// target is where cp and mv put a file: in a directory, or under a new name.
+// destinationPath returns the path at which cp or mv creates a file: inside to if that is a directory, otherwise to
+// itself.
 func target(c *call, from, to string) string {
 	full := c.Env.Path(to)
 	if c.Env.IsDir(full) {
@@ -123,7 +124,7 @@ func target(c *call, from, to string) string {
 	return full
 }
 
-// sources parses the arguments of cp and mv and checks where they lead.
+// parseCopyArgs parses the arguments of cp and mv and validates the destination.
 func sources(c *call, o options) (from []string, to string, ok bool) {
 	args, ok := o.parse(1)
 	switch {
@@ -160,7 +161,7 @@ func cp(c *call) int {
 	o.BoolVarP(recursive, "archive", "a", false, "")
 	o.flag("p", "preserve")
 	o.flag("f", "force")
-	o.flag("L", "dereference") // there are no links
+	o.flag("L", "dereference") // ignored: links are not modeled
 	o.flag("P", "no-dereference")
 	keep, update := o.flag("n", "no-clobber"), o.flag("u", "update")
 	ask, verbose := o.flag("i", "interactive"), o.flag("v", "verbose")
@@ -205,7 +206,7 @@ func cp(c *call) int {
 	return status
 }
 
-// overwrite asks whether a file may be replaced.
+// confirmOverwrite asks the user whether a file may be replaced.
 func overwrite(c *call, path string) bool {
 	answer := c.Confirm(c.Proc, c.Stderr, "cp: overwrite '"+path+"'? ")
 	return strings.HasPrefix(strings.ToLower(answer), "y")
@@ -281,7 +282,7 @@ func rm(c *call) int {
 func mkdir(c *call) int {
 	o := newOptions(c)
 	parents := o.flag("p", "parents")
-	o.StringP("mode", "m", "", "") // binds nobody, as chmod
+	o.StringP("mode", "m", "", "") // ignored: directory modes are not modeled
 	names, ok := o.parse(1)
 	if !ok {
 		return 1

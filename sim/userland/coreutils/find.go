@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// search is what find was asked for.
+// findQuery holds the parsed arguments of find.
 type search struct {
 	roots    []string
-	name     string // a pattern; "" any
+	name     string // the -name pattern; "" matches any name
 	fold     bool
-	kind     string // f | d | "" any
+	kind     string // the -type argument: "f", "d", or "" for any type
 	maxDepth int
 	remove   bool
 	path     string
 	minDepth int
-	ages     []bound // in days or minutes, as -mtime +7
-	sizes    []bound // in units of bytes
+	ages     []bound // the -mtime and -mmin tests, such as -mtime +7
+	sizes    []bound // the -size tests, with units in bytes
 }
 
-// bound is +N, -N or N of a unit: more, less, or as many.
+// numericTest is a numeric argument of find: +N (more than), -N (less than) or N (exactly) of a unit.
 type bound struct {
-	sign byte // 0: as many
+	sign byte // '+', '-', or 0 for an exact match
 	n    int64
 	unit int64
 }
@@ -137,7 +137,7 @@ func (s *search) walk(c *call, name string, depth int) {
 	}
 }
 
-// measures reports whether age and size of a file are as wanted: both are rounded as find does, down and up.
+// matchesAgeAndSize reports whether a file passes the age and size tests. Like find, it rounds ages down and sizes up.
 func (s *search) measures(c *call, full string, isDir bool) bool {
 	disk := c.Env.Machine.Disk()
 	for _, age := range s.ages {
@@ -169,7 +169,7 @@ func (s *search) visit(c *call, name string, isDir bool) {
 		return
 	}
 	if s.path != "" {
-		flat := strings.NewReplacer("/", "\x00") // * finds a / here, too
+		flat := strings.NewReplacer("/", "\x00") // in -path, * also matches /
 		if matches, _ := path.Match(flat.Replace(s.path), flat.Replace(name)); !matches {
 			return
 		}

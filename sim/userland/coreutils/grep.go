@@ -9,7 +9,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// grepping is what grep was asked for.
+// grepRun holds the options and state of one grep invocation.
 type grepping struct {
 	*call
 	re                                  *regexp.Regexp
@@ -19,8 +19,8 @@ type grepping struct {
 	found                               bool
 }
 
-// oldGrep does egrep and fgrep. Both are scripts that run grep; those of Debian and Ubuntu do not warn that they are
-// obsolescent, as those of GNU do since grep 3.8.
+// legacyGrep implements egrep and fgrep, which are wrappers around grep. Like the Debian and Ubuntu versions, they omit
+// the obsolescence warning that GNU added in grep 3.8.
 func oldGrep(c *call) int {
 	c.Args = slices.Concat([]string{"grep", "-" + strings.ToUpper(c.Args[0][:1])}, c.Args[1:])
 	return grep(c)
@@ -45,7 +45,7 @@ func grep(c *call) int {
 		o.BoolVarP(f.at, f.name, f.letter, false, "")
 	}
 	o.Bool("line-buffered", false, "")
-	o.String("color", "", "") // there is none
+	o.String("color", "", "") // ignored: output is never colored
 	o.Lookup("color").NoOptDefVal = "auto"
 	o.IntVarP(&g.after, "after-context", "A", 0, "")
 	o.IntVarP(&g.before, "before-context", "B", 0, "")
@@ -90,7 +90,7 @@ func grep(c *call) int {
 	return g.run(args, (len(args) > 1 || *recursive || *withNames) && !*noNames)
 }
 
-// anyOf returns a regular expression that matches what one of the patterns matches, and nothing if there are none.
+// anyOf returns a regular expression that matches any of the patterns, or never matches if there are none.
 func anyOf(patterns []string, fixed, extended bool) string {
 	if len(patterns) == 0 {
 		return `[^\s\S]`
@@ -105,7 +105,7 @@ func anyOf(patterns []string, fixed, extended bool) string {
 	return "(?:" + strings.Join(list, "|") + ")"
 }
 
-// below returns the files in directories, for -r.
+// expandDirs replaces each directory in names with the files below it, for grep -r.
 func (g *grepping) below(names []string) []string {
 	if len(names) == 0 {
 		names = []string{"."}
@@ -156,13 +156,13 @@ func (g *grepping) run(files []string, named bool) int {
 	return status
 }
 
-// file writes what matches in one file, line by line as it comes.
+// searchFile prints the matches in one file, processing lines as they arrive.
 func (g *grepping) file(name string, named bool, from *program.Pipe) {
 	matches := 0
 	n := 0
 	shown := 0
 	after := 0
-	var before []string // lines that may have to be shown
+	var before []string // recent lines, kept as leading context for -B
 	show := func(n int, line, mark string) {
 		prefix := ""
 		if named {

@@ -10,8 +10,8 @@ import (
 	"github.com/itchyny/gojq"
 )
 
-// Models jq 1.7, by github.com/itchyny/gojq. Leaves out: colours, modules, --stream, and the order of keys as they were
-// written: they are sorted.
+// Models jq 1.7, using github.com/itchyny/gojq. Leaves out: colors, modules, --stream, and the original order of object
+// keys, which are always sorted.
 
 // Exit statuses of jq (jq(1), EXIT STATUS).
 const (
@@ -21,10 +21,10 @@ const (
 	jqError   = 5
 )
 
-// jqClock stands before every program: time is the machine's, and so is its zone.
+// jqTimePrelude is prepended to every jq program so that time functions use the machine's clock and time zone.
 const jqClock = "def now: $__now; def localtime: gmtime; def strflocaltime($f): strftime($f); "
 
-// filter is a jq at work.
+// jqRun holds the options and state of one jq invocation.
 type filter struct {
 	*call
 	raw, join, compact, tab, slurp, rawInput, none, byExit *bool
@@ -32,7 +32,7 @@ type filter struct {
 	code                                                   *gojq.Code
 	values                                                 []any
 	status                                                 int
-	last                                                   any // the last result
+	last                                                   any // the most recent output value, which determines the status for -e
 	some                                                   bool
 }
 
@@ -61,7 +61,7 @@ func jq(c *call) int {
 	if *f.indent < -1 || *f.indent > 7 {
 		return c.Failf(jqInput, "jq: --indent takes a number between -1 and 7")
 	}
-	*f.tab = *f.tab || *f.indent == -1 // JV_PRINT_INDENT_FLAGS in jq's jv.h
+	*f.tab = *f.tab || *f.indent == -1 // --indent -1 selects tabs (JV_PRINT_INDENT_FLAGS in jq's jv.h)
 	if len(args) == 0 {
 		return c.Failf(jqInput, "Usage:\tjq [OPTIONS] FILTER [FILES...]")
 	}
@@ -98,7 +98,7 @@ func jq(c *call) int {
 	return 0
 }
 
-// variables takes --arg NAME VALUE and --argjson NAME VALUE out of the arguments.
+// extractVariables removes --arg NAME VALUE and --argjson NAME VALUE from the arguments and records the variables.
 func (f *filter) variables() (names, rest []string, ok bool) {
 	now := f.Env.Machine.Clock().Now()
 	names, f.values = []string{"$__now"}, []any{int(now.Unix())}
@@ -125,14 +125,14 @@ func (f *filter) variables() (names, rest []string, ok bool) {
 	return names, rest, true
 }
 
-// run filters what comes, value by value.
+// run applies the filter to each input value as it arrives.
 func (f *filter) run(input io.Reader) {
 	if *f.none {
 		f.apply(nil)
 		return
 	}
 	if *f.rawInput {
-		text, _ := io.ReadAll(input) // what is read is in memory
+		text, _ := io.ReadAll(input) // cannot fail: the input is in memory
 		lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 		if *f.slurp {
 			f.apply(string(text))
@@ -166,7 +166,7 @@ func (f *filter) run(input io.Reader) {
 	}
 }
 
-// apply writes what the filter makes of a value.
+// apply runs the filter on one value and prints the results.
 func (f *filter) apply(value any) {
 	results := f.code.RunWithContext(&patience{f.call, mostOfJq}, value, f.values...)
 	for {

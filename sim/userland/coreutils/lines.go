@@ -17,7 +17,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// numbers and names: seq, yes, basename, dirname, expr.
+// seq prints a sequence of integers.
 
 func seq(c *call) int {
 	o := newOptions(c)
@@ -74,7 +74,7 @@ func seq(c *call) int {
 		if b.Len() > 4096 {
 			c.Printf("%s", b.String())
 			b.Reset()
-			c.Proc.Sleep(0) // lets who reads come
+			c.Proc.Sleep(0) // yield so that the reader of the pipe can run
 		}
 	}
 	if step > 0 && first <= last || step < 0 && first >= last {
@@ -88,7 +88,7 @@ func yes(c *call) int {
 	if len(c.Args) > 1 {
 		text = program.Words(c.Args[1:])
 	}
-	if !c.Piped() && c.Env.Budget.Spins { // in a container, where people use it to make load
+	if !c.Piped() && c.Env.Budget.Spins { // in a container, yes is commonly used to generate CPU load
 		c.Env.Budget.Spin(c.Proc)
 	}
 	if !c.Piped() {
@@ -96,7 +96,7 @@ func yes(c *call) int {
 	}
 	for {
 		c.Printf("%s", strings.Repeat(text+"\n", 100))
-		c.Proc.Sleep(0) // lets who reads come
+		c.Proc.Sleep(0) // yield so that the reader of the pipe can run
 	}
 }
 
@@ -117,7 +117,7 @@ func basename(c *call) int {
 	return 0
 }
 
-// expr does one operation on whole numbers, or a comparison.
+// expr evaluates a single integer operation or comparison.
 func expr(c *call) int {
 	args := c.Args[1:]
 	if len(args) != 3 {
@@ -198,7 +198,7 @@ func encode(c *call) int {
 	return 0
 }
 
-// checksum does sha256sum and md5sum, and their -c.
+// checksum implements sha256sum and md5sum, including their -c option.
 func checksum(c *call) int {
 	o := newOptions(c)
 	check := o.flag("c", "check")
@@ -250,7 +250,7 @@ func checksum(c *call) int {
 	return status
 }
 
-// reorder does tac, rev, nl and column -t, which want all lines or each by itself.
+// transformLines implements tac, rev, nl and column -t.
 func reorder(c *call) int {
 	o := newOptions(c)
 	table, separator := new(bool), new(string)
@@ -295,7 +295,7 @@ func reorder(c *call) int {
 	return 0
 }
 
-// columns sets fields below one another, two blanks apart.
+// alignColumns aligns the fields of the lines in columns separated by two spaces.
 func columns(lines []string, separator string) []string {
 	var rows [][]string
 	var widths []int
@@ -325,7 +325,7 @@ func columns(lines []string, separator string) []string {
 	return lines
 }
 
-// paste joins lines: -s all lines of a file, else the lines of several files side by side.
+// paste merges corresponding lines of several files or, with -s, joins all lines of each file.
 func paste(c *call) int {
 	o := newOptions(c)
 	serial, delimiter := o.flag("s", "serial"), o.StringP("delimiters", "d", "\t", "")

@@ -7,7 +7,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// mktemp makes a file or a directory whose name is random where the template has Xs (mktemp(1), coreutils 9.4).
+// mktemp creates a file or directory, replacing the Xs in the template with random characters (mktemp(1), coreutils
+// 9.4).
 func mktemp(c *call) int {
 	o := newOptions(c)
 	directory, dry := o.flag("d", "directory"), o.flag("u", "dry-run")
@@ -16,7 +17,7 @@ func mktemp(c *call) int {
 	o.Lookup("tmpdir").NoOptDefVal = "/tmp"
 	suffix := o.String("suffix", "", "")
 	for i, arg := range c.Args {
-		if arg == "-p" && i+1 < len(c.Args) { // its directory may be the next argument; that of --tmpdir may not
+		if arg == "-p" && i+1 < len(c.Args) { // -p accepts its directory as a separate argument, unlike --tmpdir
 			c.Args = append(append(append([]string(nil), c.Args[:i]...), "-p="+c.Args[i+1]), c.Args[i+2:]...)
 			break
 		}

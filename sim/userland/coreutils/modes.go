@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// chmod, chown and chgrp see that the files are there. Of all modes one counts here: whether a program may be executed.
+// chmod implements chmod, chown and chgrp. All three check that the files exist, but only the execute permission is
+// stored.
 func chmod(c *call) int {
 	args := slices.DeleteFunc(slices.Clone(c.Args[1:]), func(a string) bool { return a == "-R" || a == "-v" })
 	if len(args) < 2 {
@@ -29,7 +30,8 @@ func chmod(c *call) int {
 	return status
 }
 
-// executable reads from a mode whether a file may be executed, if it says anything about that.
+// parseExecuteBit returns the execute permission that a chmod mode sets. specified is false if the mode does not affect
+// that permission.
 func executable(mode string) (runs, says bool) {
 	if mode != "" && strings.Trim(mode, "01234567") == "" {
 		return strings.ContainsAny(mode[max(0, len(mode)-3):], "1357"), true
@@ -46,11 +48,12 @@ func executable(mode string) (runs, says bool) {
 	return runs, says
 }
 
-// install copies files and sets their mode; what runs from the old file goes on with that.
+// install copies files and sets their mode. It unlinks the destination first, so a running program keeps using the old
+// file.
 func install(c *call) int {
 	o := newOptions(c)
 	mode := o.StringP("mode", "m", "755", "")
-	o.StringP("owner", "o", "", "") // bind nobody, as chown
+	o.StringP("owner", "o", "", "") // owner and group are ignored, as with chown
 	o.StringP("group", "g", "", "")
 	o.flag("v", "verbose")
 	if directories := o.flag("d", "directory"); slices.Contains(c.Args, "-d") {
@@ -84,7 +87,8 @@ func install(c *call) int {
 	return 0
 }
 
-// ln makes a copy where the real one makes a link, and says so. A symbolic link to nothing becomes an empty file.
+// ln copies the file instead of linking it, and prints a note saying so. A dangling symbolic link becomes an empty
+// file.
 func ln(c *call) int {
 	o := newOptions(c)
 	symbolic, force := o.flag("s", "symbolic"), o.flag("f", "force")
@@ -107,7 +111,7 @@ func ln(c *call) int {
 	}
 	for _, name := range names[:len(names)-1] {
 		full, link := c.Env.Path(name), target(c, name, to)
-		if *symbolic { // its target is relative to the link
+		if *symbolic { // a symbolic link's target is relative to the link's directory
 			full = within(c, path.Dir(link), name)
 		}
 		content, err := disk.Read(full)
@@ -137,7 +141,7 @@ func ln(c *call) int {
 	return status
 }
 
-// stat shows what disks here know of files. All belong to root.
+// stat prints the file metadata that the simulated disk stores. All files are owned by root.
 func stat(c *call) int {
 	o := newOptions(c)
 	format := o.StringP("format", "c", "", "")

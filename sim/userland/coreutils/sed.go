@@ -11,12 +11,12 @@ import (
 // Models sed 4.9: addresses (numbers, $, /re/, ranges, first~step, !), blocks, and s d p a i c q = y n N G H h g x.
 // Leaves out: branches, w and r.
 
-// sedOptions are what stands before the script and the files.
+// sedOptions holds the parsed command line of sed.
 type sedOptions struct {
 	quiet, extended, inPlace bool
-	suffix                   string // of the copy that -i keeps
+	suffix                   string // suffix of the backup file that -i creates
 	scripts, files           []string
-	scriptFiles              []string // of -f
+	scriptFiles              []string // files given with -f
 }
 
 func sed(c *call) int {
@@ -62,7 +62,7 @@ func sed(c *call) int {
 	return 0
 }
 
-// parse reads the arguments; it returns what is wrong with them, "" if nothing.
+// parse parses sed's arguments. It returns an error message, or "" on success.
 func (o *sedOptions) parse(args []string) string {
 	var words []string
 	for i := 0; i < len(args); i++ {
@@ -87,7 +87,7 @@ func (o *sedOptions) parse(args []string) string {
 				switch letter {
 				case 'n':
 					o.quiet = true
-				case 'u': // each line is handed on as soon as it is done
+				case 'u': // ignored: output is always unbuffered
 				case 'E', 'r':
 					o.extended = true
 				case 'i':
@@ -120,7 +120,7 @@ func (o *sedOptions) parse(args []string) string {
 	return ""
 }
 
-// editFiles is sed -i: each file by itself, written anew.
+// editFiles implements sed -i: it applies edit to each file separately and rewrites the file.
 func editFiles(c *call, files []string, suffix string, edit func(string) string) int {
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range files {
@@ -135,11 +135,11 @@ func editFiles(c *call, files []string, suffix string, edit func(string) string)
 			continue
 		}
 		edited := edit(string(text))
-		if c.Env.Budget.Killed() { // the file is replaced at the end, so that it is still the old one
+		if c.Env.Budget.Killed() { // sed replaces the file only at the end, so the original is intact
 			return program.ExitKilled
 		}
 		if suffix != "" {
-			_ = disk.Write(path+suffix, hardware.Bytes(text)) // a full disk shows at the next write
+			_ = disk.Write(path+suffix, hardware.Bytes(text)) // a full disk is reported by the next write
 		}
 		if disk.Write(path, hardware.Bytes(edited)) != nil {
 			return c.Failf(4, "sed: couldn't flush %s: No space left on device", name)
@@ -148,68 +148,69 @@ func editFiles(c *call, files []string, suffix string, edit func(string) string)
 	return status
 }
 
-// sedCommand is a command with its addresses.
+// sedCommand is a parsed sed command with its addresses.
 type sedCommand struct {
-	from, to *sedAddress // nil: none
+	from, to *sedAddress // nil if the address is absent
 	negated  bool
-	inRange  bool // a range has begun
+	inRange  bool // the current line is inside the address range
 	verb     byte
-	text     string // of a, i, c
+	text     string // the text argument of the a, i and c commands
 	re       *regexp.Regexp
-	with     []sedPart // the replacement
-	nth      int       // of s: which match, from there on if global
+	with     []sedPart // the replacement of the s command
+	nth      int       // the match that s replaces; if global, the first of those it replaces
 	global   bool
 	print    bool
-	chars    map[rune]rune // of y
+	chars    map[rune]rune // the character mapping of the y command
 	block    []*sedCommand
 }
 
-// sedAddress chooses lines.
+// sedAddress selects the input lines to which a sed command applies.
 type sedAddress struct {
-	line, step int // step: first~step, or +N where it ends a range
+	line, step int // step is the step of first~step, or the N of a +N range end
 	last       bool
 	relative   bool
 	re         *regexp.Regexp
 }
 
-// sedPart is a piece of a replacement: text, or what a group has matched.
+// sedPart is a segment of a replacement: literal text, optionally followed by a capture group.
 type sedPart struct {
 	text  string
-	group int // -1: none
+	group int // index of the capture group, or -1 for none
 }
 
-// sedRun is the state of one input.
+// sedRun is the state of sed while it processes one input.
 type sedRun struct {
 	call    *call
 	read    func() string
-	lines   []string // read so far
-	ended   bool     // there are no more
-	open    bool     // the last one has no newline
+	lines   []string // the lines read so far
+	ended   bool     // all input has been read
+	open    bool     // the last line has no trailing newline
 	at      int      // index of the line in the pattern space
 	space   string
-	hold    []byte // H adds to it in place: the whole input may be gathered there
+	hold    []byte // a byte slice so that H can append in place, since it may collect the whole input
 	out     strings.Builder
-	after   []string // of a, written at the end of the cycle
+	after   []string // text queued by the a command, printed at the end of the cycle
 	quiet   bool
 	deleted bool
 	quit    bool
-	started int // line at which a relative range began
+	started int // the line number at which a +N range started
 }
 
-// runSed edits a text.
+// runSed applies sed commands to text and returns the result.
 func runSed(c *call, list []*sedCommand, text string, quiet bool) string {
 	var all strings.Builder
 	streamSed(c, list, textReader(text), quiet, func(s string) { all.WriteString(s) })
 	return all.String()
 }
 
-// textReader returns what reads a text line by line.
+// textReader returns a function that yields the next line of text on each call.
 func textReader(text string) func() string {
 	from := program.Text(text)
 	return func() string { return from.Line(nil) }
 }
 
-// streamSed edits what read returns, line by line ("" at the end), and hands on each as soon as it is done.
+// streamSed applies sed commands to the lines returned by read, which returns "" at EOF. It writes each result
+// immediately.
 func streamSed(c *call, list []*sedCommand, read func() string, quiet bool, write func(string)) {
 	r := &sedRun{call: c, read: read, quiet: quiet}
 	for r.at = 0; !r.quit && r.has(r.at); r.at++ {
@@ -231,7 +232,7 @@ func streamSed(c *call, list []*sedCommand, read func() string, quiet bool, writ
 	}
 }
 
-// has reports whether there is a line of that index, waiting for it.
+// hasLine reports whether the input has a line with index i, blocking until that is known.
 func (r *sedRun) has(i int) bool {
 	for len(r.lines) <= i && !r.ended {
 		line, whole := strings.CutSuffix(r.read(), "\n")
@@ -325,7 +326,7 @@ func (r *sedRun) do(c *sedCommand) {
 	}
 }
 
-// move does the commands on the next line and on the hold space.
+// executeBufferCommand runs the commands that fetch the next line (n, N) or use the hold space (g, G, h, H, x).
 func (r *sedRun) move(verb byte) {
 	switch verb {
 	case 'n':
@@ -360,13 +361,15 @@ func (r *sedRun) move(verb byte) {
 	}
 }
 
-// Sizes of what sed holds, in bytes: smaller texts do not count, larger ones than that are refused.
+// Memory thresholds for sed, in bytes. Allocations up to sedChargeThreshold are not charged to the budget; sedTooLarge
+// is enough to exceed it.
 const (
 	sedCounts   = 1 << 20
 	sedTooLarge = 64<<20 + 1
 )
 
-// holds counts n bytes that are added to what sed holds. False: that is too much, and sed ends.
+// chargeMemory charges an allocation of n bytes to the budget. If the budget is exceeded, it makes sed quit and returns
+// false.
 func (r *sedRun) holds(n int) bool {
 	if n > sedCounts && !r.call.Env.Budget.Spend(r.call.Proc, program.Memory, n) {
 		r.deleted, r.quit = true, true
@@ -377,7 +380,7 @@ func (r *sedRun) holds(n int) bool {
 func (r *sedRun) substitute(c *sedCommand) bool {
 	var b strings.Builder
 	at, done := 0, false
-	place := 24 + 16*(c.re.NumSubexp()+1) // bytes that the place of a match takes
+	place := 24 + 16*(c.re.NumSubexp()+1) // bytes needed to store the indexes of one match
 	matches := c.re.FindAllStringSubmatchIndex(r.space, sedTooLarge/place+1)
 	if !r.holds(len(matches) * place) {
 		return false

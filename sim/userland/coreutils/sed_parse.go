@@ -9,12 +9,12 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// sedParser reads a script.
+// sedParser parses a sed script.
 type sedParser struct {
 	text     string
 	at       int
 	extended bool
-	last     *regexp.Regexp // an empty pattern is the last one
+	last     *regexp.Regexp // the previous regular expression, which an empty pattern reuses
 }
 
 func parseSed(text string, extended bool) ([]*sedCommand, error) {
@@ -32,7 +32,7 @@ func (p *sedParser) skip(set string) {
 	}
 }
 
-// next returns the next character and steps over it, 0 at the end.
+// next consumes and returns the next character, or 0 at the end of the script.
 func (p *sedParser) next() byte {
 	if p.at >= len(p.text) {
 		p.at++
@@ -137,11 +137,11 @@ func (p *sedParser) number() int {
 	for c := p.peek(); c >= '0' && c <= '9'; c = p.peek() {
 		p.at++
 	}
-	n, _ := strconv.Atoi(p.text[start:p.at]) // digits, or none: 0
+	n, _ := strconv.Atoi(p.text[start:p.at]) // an empty string of digits yields 0
 	return n
 }
 
-// address reads an address, nil if there is none; ends says that it ends a range.
+// address parses an address and returns nil if there is none. isRangeEnd is true for the second address of a range.
 func (p *sedParser) address(ends bool) (*sedAddress, error) {
 	switch c := p.peek(); {
 	case c >= '0' && c <= '9':
@@ -176,13 +176,14 @@ func (p *sedParser) address(ends bool) (*sedAddress, error) {
 	return nil, nil
 }
 
-// until reads up to a delimiter; one with a backslash before it stands for itself.
+// readUntil reads up to the delimiter. A delimiter escaped with a backslash is taken literally.
 func (p *sedParser) until(delimiter byte) (string, bool) { return p.read(delimiter, false) }
 
-// pattern reads a regular expression up to a delimiter. In brackets, as in s/[^/]*$//, it is none (since sed 4.9).
+// readPattern reads a regular expression up to the delimiter. Since sed 4.9, a delimiter inside brackets, as in
+// s/[^/]*$//, does not end it.
 func (p *sedParser) pattern(delimiter byte) (string, bool) { return p.read(delimiter, true) }
 
-// inBrackets is a bracket expression without its first [.
+// bracketExprPattern matches the rest of a bracket expression after its opening [.
 var inBrackets = regexp.MustCompile(`^\^?\]?(\[:[a-z]+:\]|[^\]\n])*\]`)
 
 func (p *sedParser) read(delimiter byte, isPattern bool) (string, bool) {
@@ -266,7 +267,7 @@ func (p *sedParser) substitution(c *sedCommand) error {
 	return err
 }
 
-// replacement reads what s puts in: & and \1 to \9 are what was matched.
+// parseReplacement parses the replacement of an s command, in which & and \1 to \9 refer to the match and its groups.
 func replacement(text string, groups int) ([]sedPart, error) {
 	var parts []sedPart
 	var b strings.Builder
@@ -318,8 +319,8 @@ func (p *sedParser) transliteration(c *sedCommand) error {
 	return nil
 }
 
-// lines reads the text of a, i and c: the rest of the line, or what follows a backslash, with its leading blanks; a
-// backslash at a line's end goes on.
+// readTextArgument reads the text of an a, i or c command: the rest of the line, or the text after a backslash
+// including its leading blanks. A trailing backslash continues the text on the next line.
 func (p *sedParser) lines() string {
 	p.skip(" \t")
 	if p.peek() == '\\' {

@@ -35,7 +35,7 @@ func sortLines(c *call) int {
 	if !ok {
 		return exitTrouble
 	}
-	// A key with letters of its own has only those.
+	// A key with its own modifier letters ignores the global flags.
 	has := func(flag *bool, l string) bool { return *flag && letters == "" || strings.Contains(letters, l) }
 	of := func(line string) string { return sortKey(line, field, *separator, strings.Contains(*key, ",")) }
 	compare := func(a, b string) int {
@@ -71,7 +71,7 @@ func sortLines(c *call) int {
 	return 0
 }
 
-// sortKey is the part of a line that -k N names: from that field on, or the field alone.
+// sortKey returns the part of a line that -k selects: the given field alone, or everything from that field on.
 func sortKey(line string, field int, separator string, alone bool) string {
 	if field == 0 {
 		return line
@@ -89,7 +89,8 @@ func sortKey(line string, field int, separator string, alone bool) string {
 	return strings.Join(parts[field-1:], " ")
 }
 
-// compareNumbers compares the numbers that texts begin with; with units, 2M comes before 1G.
+// compareNumbers compares the numeric prefixes of two strings. If units is true, size suffixes count, so 2M sorts
+// before 1G.
 func compareNumbers(a, b string, units bool) int {
 	a, b = strings.TrimSpace(a), strings.TrimSpace(b)
 	negative := strings.HasPrefix(a, "-")
@@ -119,7 +120,7 @@ func compareNumbers(a, b string, units bool) int {
 	return cmp.Or(order, compareDigits(x, y), cmp.Compare(fractionA, fractionB))
 }
 
-// unit ranks what stands behind a number.
+// unitRank returns the rank of the size suffix (K, M, G, ...) at the start of text, or 0 if there is none.
 func unit(text string) int {
 	if text == "" {
 		return 0
@@ -127,7 +128,7 @@ func unit(text string) int {
 	return strings.IndexByte("KMGTPE", strings.ToUpper(text)[0]) + 1
 }
 
-// compareVersions compares texts part by part, runs of digits as numbers: v1.9 < v1.10.
+// compareVersions compares version strings, treating runs of digits as numbers, so that v1.9 < v1.10.
 func compareVersions(a, b string) int {
 	for a != "" && b != "" {
 		x, y := digits(a), digits(b)

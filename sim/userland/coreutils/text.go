@@ -42,7 +42,7 @@ func cat(c *call) int {
 	return 0
 }
 
-// passed gives the file that the output goes to what another one holds, if that is no text.
+// copyBinaryContent copies a non-text file to the file that stdout is redirected to. It reports whether it did so.
 func passed(c *call, name string) bool {
 	content, err := c.Env.Machine.Disk().Read(c.Env.Path(name))
 	if err != nil {
@@ -55,14 +55,14 @@ func passed(c *call, name string) bool {
 	return c.Put(content)
 }
 
-// count is what -n and -c of head and tail say.
+// headTailCount is the value of the -n or -c option of head and tail.
 type count struct {
 	n     int
 	bytes bool
-	plus  bool // from there on, for tail
+	plus  bool // the count was +N, so tail starts at line N
 }
 
-// counted reads the arguments of head and tail: -n N, -N, -c N, and whether a file is followed.
+// parseHeadTailArgs parses the arguments of head and tail: -n N, -N, -c N, -f and the files.
 func counted(c *call) (part count, files []string, follow, ok bool) {
 	part.n = 10
 	args := c.Args[1:]
@@ -100,7 +100,7 @@ func counted(c *call) (part count, files []string, follow, ok bool) {
 	return part, files, follow, true
 }
 
-// eachFile calls show for each input, with its name above it where there are several.
+// eachFile calls show for each input, printing a header with the file name if there are several.
 func eachFile(c *call, files []string, show func(name string, from *program.Pipe)) int {
 	if len(files) == 0 {
 		files = []string{"-"}
@@ -142,7 +142,7 @@ func head(c *call) int {
 		case part.n < 0:
 			all := program.Lines(from.All(c.Proc))
 			printLines(c, all[:max(len(all)+part.n, 0)])
-		default: // it goes as soon as it has enough
+		default: // head exits as soon as it has read enough lines
 			for n := part.n; n > 0; n-- {
 				line := from.Line(c.Proc)
 				if line == "" {
@@ -185,8 +185,8 @@ func tail(c *call) int {
 	return status
 }
 
-// followFiles writes what comes to files, until the command is ended or nobody reads it any more. The real one is told
-// by the kernel at once (inotify); chosen: a look each tenth of a second.
+// followFiles implements tail -f: it prints data appended to the files until the command is terminated or its reader
+// exits. The real tail uses inotify; as an approximation, this one polls every 100ms.
 func followFiles(c *call, files []string, seen map[string]int) {
 	shown := files[len(files)-1]
 	for !c.Unread() {
@@ -382,7 +382,7 @@ func cut(c *call) int {
 	return 0
 }
 
-// ranges reads a list as 1,3-5,7-.
+// parseRanges parses a list such as 1,3-5,7- and returns a predicate for the selected numbers.
 func ranges(list string) (wanted func(n int) bool, ok bool) {
 	var spans [][2]int
 	for _, item := range strings.Split(list, ",") {
@@ -427,7 +427,7 @@ func tr(c *call) int {
 	last := rune(-1)
 	change := func(ch rune) rune {
 		i := slices.Index(from, ch)
-		if *others { // all that is not in the set becomes the last of the other one
+		if *others { // with -c, every character outside the first set maps to the last character of the second
 			if i < 0 {
 				i = len(to)
 			} else {
@@ -449,13 +449,13 @@ func tr(c *call) int {
 	for text := c.Stdin.Some(c.Proc); text != ""; text = c.Stdin.Some(c.Proc) {
 		c.Printf("%s", strings.Map(change, text))
 		if c.Piped() {
-			c.Proc.Sleep(0) // lets who reads come
+			c.Proc.Sleep(0) // yield so that the reader of the pipe can run
 		}
 	}
 	return 0
 }
 
-// characters reads a set of tr: a-z, \n, [:upper:], [:lower:], [:digit:], [:space:].
+// expandCharSet expands a character set of tr. It supports a-z, \n, [:upper:], [:lower:], [:digit:] and [:space:].
 func characters(set string) []rune {
 	set = strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\\`, `\`, "[:upper:]", "A-Z", "[:lower:]", "a-z", "[:digit:]",
 		"0-9", "[:space:]", " \t\n").Replace(set)

@@ -7,13 +7,14 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Advice is the one line that ksim adds to a real program's output after a common mistake. The zero value is no advice.
+// Advice is a one-line hint that ksim appends to a program's realistic output after a common mistake. The zero value
+// means no advice.
 type Advice struct {
-	Reason  string // what is wrong, without a full stop
-	Command string // what to type instead; may be empty if Reason says what to do
+	Reason  string // what went wrong, without a trailing period
+	Command string // the suggested command; may be empty if Reason already says what to do
 }
 
-// String returns the line as it is printed.
+// String formats the advice as it is shown to the user.
 func (a Advice) String() string {
 	if a.Command == "" {
 		return "ksim: " + a.Reason
@@ -21,17 +22,17 @@ func (a Advice) String() string {
 	return "ksim: " + a.Reason + "; type: " + a.Command
 }
 
-// Advise writes advice to standard error, unless there is none. It never changes the exit status.
+// Advise writes the advice, if any, to standard error. It does not affect the exit status.
 func (s Streams) Advise(a Advice) {
 	if a.Reason != "" {
 		fmt.Fprintln(s.Stderr, a)
 	}
 }
 
-// plainCharacters mean nothing to a shell, wherever in an argument they stand.
+// plainCharacters are the characters that never need quoting in a shell argument.
 const plainCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%_-+=:,./"
 
-// CommandLine joins arguments into a line that a shell splits into the same arguments.
+// CommandLine joins arguments into a shell command line, quoting them where necessary.
 func CommandLine(args []string) string {
 	words := make([]string, len(args))
 	for i, arg := range args {

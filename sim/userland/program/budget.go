@@ -8,22 +8,23 @@ import (
 	"ksim/sim"
 )
 
-// Work is what a command could do without end while hardly any time passes.
+// WorkKind is a resource that a runaway command could consume without bound while almost no virtual time passes.
 type Work int
 
-// Kinds of work.
+// The kinds of work that a Budget limits.
 const (
-	Steps     Work = iota // commands of a script, or as much work of awk and jq
-	Processes             // sides of pipes, and jobs
-	Bytes                 // bytes that are written
-	Memory                // bytes that a program holds: texts that words are expanded to, and what awk and jq make
+	Steps     Work = iota // shell commands executed, or equivalent work in awk and jq
+	Processes             // pipeline stages and background jobs started
+	Bytes                 // bytes written
+	Memory                // bytes allocated for word expansions and by awk and jq
 )
 
-// ExitKilled is the exit status of a program that SIGKILL has ended, as the kernel does when memory is used up.
+// ExitKilled is the exit status of a program terminated by SIGKILL, for example by the OOM killer.
 const ExitKilled = 137
 
-// limits are what one command may do within a second, about what a processor can, and until its end. A real one would
-// keep the processor busy and fill the memory, this one the run's. chosen: far above what scripts need.
+// limits bounds the work of one command, both per second of virtual time (roughly what a CPU can do) and in total.
+// Without them, a runaway command would exhaust the simulator's own CPU and memory. A heuristic: the values are far
+// above what scripts need.
 var limits = [...]struct {
 	most  int
 	what  string
@@ -31,7 +32,7 @@ var limits = [...]struct {
 }{Steps: {300_000, "300000 steps", 20_000_000}, Processes: {5000, "5000 processes", 500_000},
 	Bytes: {64 << 20, "64 MiB of text", 2 << 30}, Memory: {64 << 20, "64 MiB of memory", 64 << 30}}
 
-// Limits says what one command may do within a second of virtual time.
+// Limits returns a description of each limit on the work that a command may do per second of virtual time.
 func Limits() []string {
 	var all []string
 	for _, l := range limits {
@@ -40,31 +41,32 @@ func Limits() []string {
 	return all
 }
 
-// Budget is what a command, with all that it starts, has done within a second, and until now.
+// Budget tracks the work done by a command and its children, both in the current second of virtual time and in total.
 type Budget struct {
 	since sim.Time
 	spent [len(limits)]int
 	total [len(limits)]int
-	Spins bool // what is too much is not ended: it keeps a processor busy until somebody ends it, and does nothing else
-	// SpinsSince is when that began; 0: it has not.
+	Spins bool // a command over its budget is not terminated, but keeps a CPU busy without progress until it is killed
+	// SpinStart is when the command began to spin, or 0 if it has not.
 	SpinsSince sim.Time
-	askedAt    sim.Time // of the last request
-	asked      int      // requests over the network
-	over       string   // what was too much
-	killed     bool     // it was memory
+	askedAt    sim.Time // time of the last network request
+	asked      int      // number of network requests sent
+	over       string   // describes the exceeded limit; empty if none was exceeded
+	killed     bool     // the memory limit was exceeded
 	told       bool
-	traced     int         // commands that are in the trace
-	last       sim.EventID // of these
+	traced     int         // number of commands recorded in the trace in the current second
+	last       sim.EventID // the trace event of the last recorded command
 }
 
-// unhurried is how many requests a script sends as fast as it can, and pause the time between later ones. chosen: far
-// more than anybody reads, and a loop without a sleep goes on for hours of virtual time.
+// A script sends its first unthrottledRequests requests at full speed, and later ones throttleInterval apart. A
+// heuristic: the count is far more than a user would read, and the interval lets a loop without a sleep run for hours
+// of virtual time.
 const (
 	unhurried = 1000
 	pause     = 50 * time.Millisecond
 )
 
-// Ask counts a request over the network. A loop that sends very many is slowed down.
+// ThrottleRequest counts a network request, and delays it if the command has already sent very many.
 func (b *Budget) Ask(p *sim.Proc) {
 	b.asked++
 	if b.asked > unhurried {
@@ -73,7 +75,8 @@ func (b *Budget) Ask(p *sim.Proc) {
 	b.askedAt = p.Now()
 }
 
-// Spend counts work of a process; false: it is, or was before in this second, too much, and whoever asks has to end.
+// Spend charges n units of work to the budget. It returns false if a limit has been exceeded in the current second, in
+// which case the caller must exit.
 func (b *Budget) Spend(p *sim.Proc, kind Work, n int) bool {
 	if now := p.Now(); now.Sub(b.since) >= time.Second {
 		*b = Budget{since: now, total: b.total, Spins: b.Spins, SpinsSince: b.SpinsSince, asked: b.asked,
@@ -95,17 +98,18 @@ func (b *Budget) Spend(p *sim.Proc, kind Work, n int) bool {
 	return b.over == ""
 }
 
-// Spin keeps a processor busy until somebody ends the process.
+// Spin simulates a busy loop by blocking until the process is killed.
 func (b *Budget) Spin(p *sim.Proc) {
 	b.SpinsSince = cmp.Or(b.SpinsSince, p.Now())
 	_, _ = sim.NewFuture[bool]().Await(p, sim.Forever)
 }
 
-// traceable is how many commands within a second each have an event of their own. chosen: far more than anybody reads.
+// maxTracedCommands is how many commands per second get their own trace event. A heuristic: far more than a user would
+// read.
 const traceable = 1000
 
-// Trace has tell put a command into the trace. Where a loop has brought very many within a second, it does not: then
-// the last one of those that are there stands for the others.
+// Trace calls emit to record a command in the trace and returns its event. After maxTracedCommands in one second, it
+// returns the last recorded event instead.
 func (b *Budget) Trace(tell func() sim.EventID) sim.EventID {
 	if b.traced < traceable {
 		b.traced++
@@ -114,10 +118,10 @@ func (b *Budget) Trace(tell func() sim.EventID) sim.EventID {
 	return b.last
 }
 
-// Killed reports whether memory was used up.
+// Killed reports whether the command exceeded its memory limit.
 func (b *Budget) Killed() bool { return b.killed }
 
-// Complaint says what was too much, to the first who asks; "" to others.
+// TakeError returns a message describing the exceeded limit on the first call, and "" on later calls.
 func (b *Budget) Complaint() string {
 	if b.told {
 		return ""

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// busyboxWords are the differences between what GNU's programs and those of BusyBox (1.36, libbb and coreutils) say of
-// the same trouble.
+// busyboxRewrites translates error messages of GNU programs to their BusyBox equivalents (BusyBox 1.36, libbb and
+// coreutils).
 var busyboxWords = []struct {
 	gnu     *regexp.Regexp
 	busybox string
@@ -19,7 +19,7 @@ var busyboxWords = []struct {
 	{regexp.MustCompile(`^([a-z0-9]+): (cannot|failed to) `), "$1: can't "},
 }
 
-// said returns a message of a program as those of this environment word it.
+// adaptMessage rewrites a GNU error message in BusyBox wording if the environment uses BusyBox.
 func (e *Environment) said(message string) string {
 	if !e.BusyBox || strings.Contains(message, "\n") {
 		return message

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// TestConfirmTakesOneLine: a question is shown before the answer is read, and what is typed after it is left alone.
+// Confirm prints its question before reading the answer, and does not consume the following input.
 func TestConfirmTakesOneLine(t *testing.T) {
 	var screen bytes.Buffer
 	lines := []string{"n\n", "next command\n"}

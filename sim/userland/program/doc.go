@@ -1,8 +1,9 @@
-// Package program is what the programs of the command language share: what a call of one is given, and the environment
-// that it runs in.
+// Package program defines what all simulated command-line programs share: how they are invoked and the environment they
+// run in.
 //
-// It models what a Unix process gets from its shell: arguments, standard streams, variables, a directory. It knows a
-// machine and its files, and nothing of a cluster. Package admin (sim/shell/admin) adds that for administrators.
+// It models what a Unix process inherits from its shell: arguments, standard streams, variables and a working
+// directory. It knows about a machine and its files, but not about clusters; package admin (sim/shell/admin) adds
+// cluster access.
 //
 // Start reading at Program.
 package program

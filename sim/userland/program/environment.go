@@ -16,56 +16,57 @@ import (
 // Home is the current user's home directory, the same on every machine.
 const Home = "/root"
 
-// Environment is what a shell on a machine keeps from one command to the next: variables and the directory.
+// Environment is the state that a shell keeps between commands, such as its variables and working directory.
 type Environment struct {
-	Host    Host // nil: in a container
+	Host    Host // the cluster around the machine; nil in a container
 	Machine *hardware.Machine
 	Vars    map[string]expand.Variable
-	Dir     string // the current directory, absolute
+	Dir     string // the working directory, as an absolute path
 	Status  int    // $?, the exit status of the last command
-	Depth   int    // how many commands run inside one another here
+	Depth   int    // the current nesting depth of commands
 	Budget  *Budget
-	BusyBox bool // the programs are those of BusyBox, as in its image and Alpine's, else GNU's
-	Routine bool // the programs belong to a periodic check: see hardware.Machine.StartRoutine
+	BusyBox bool // the programs are BusyBox applets, as in the busybox and Alpine images, instead of GNU's
+	Routine bool // the programs run as part of a periodic check; see hardware.Machine.StartRoutine
 	User    User
-	// MainProcess is the process that the next shell started in this environment becomes, so that its traps get the
-	// signals of that process. If it is nil, that shell is a child.
+	// MainProcess is the process that the next shell started in this environment takes over, so that the shell's traps
+	// receive that process's signals. If it is nil, the shell runs as a child.
 	MainProcess *hardware.Process
-	// Address is that of the pod whose network programs use; "": they use the machine's.
+	// Address is the IP address of the pod whose network the programs use, or "" for the machine's network.
 	Address string
-	// HostPath says where a path lies on the machine's disk, for who is in a container; nil: there.
+	// HostPath maps a path inside a container to a path on the machine's disk. It is nil outside containers.
 	HostPath func(path string) string
 }
 
-// User is whom programs run as. Nothing but id and whoami depends on it; the zero User is root.
+// User is the user that programs run as. It affects only the output of id and whoami. The zero value is root.
 type User struct {
 	UID, GID int64
-	Groups   []int64 // besides GID
+	Groups   []int64 // supplementary group IDs
 }
 
-// Host is what surrounds the shells of a machine.
+// Host gives a machine's shells access to services outside the machine's file system.
 type Host interface {
-	// Busy reports whether a file cannot be written because a service runs from it.
+	// IsTextBusy reports whether a file cannot be written because a running service is executing it.
 	Busy(m *hardware.Machine, path string) bool
-	// SetClock makes the clock of a machine jump.
+	// SetClock shifts a machine's wall clock by the given duration.
 	SetClock(m *hardware.Machine, by time.Duration) error
-	// Started is told of each background job.
+	// Started is called whenever a shell starts a background job.
 	Started(job *hardware.Process)
-	// Examines reports whether the shells examine somebody's work. They run ksim's own programs, whatever files have
-	// their names.
+	// IsGrading reports whether the shells are used to grade an exam. Such shells always run ksim's built-in programs,
+	// even if a file of the same name exists.
 	Examines() bool
-	// Script returns the text that a shell is to run for a file; ok is false if that is what is there.
+	// OriginalScript returns the saved content that a shell must run in place of the file at path. ok is false if the
+	// shell should run the file's current content.
 	Script(m *hardware.Machine, path string) (script Script, ok bool)
-	// CommandNotFound returns advice on a command that does not exist, if there is any.
+	// CommandNotFound returns advice for an unknown command, or the zero Advice if there is none.
 	CommandNotFound(m *hardware.Machine, args []string) Advice
 }
 
-// Complain writes a message of a program and a newline, as the programs of this environment word it.
+// PrintError writes a program's error message and a newline, using BusyBox wording if the environment calls for it.
 func (e *Environment) Complain(to io.Writer, format string, args ...any) {
 	fmt.Fprintln(to, e.said(fmt.Sprintf(format, args...)))
 }
 
-// NewEnvironment returns that of a fresh login on a machine.
+// NewEnvironment returns the environment of a fresh login on machine m.
 func NewEnvironment(host Host, m *hardware.Machine) *Environment {
 	e := &Environment{Host: host, Machine: m, Vars: map[string]expand.Variable{}, Dir: Home, Budget: &Budget{}}
 	e.Set("HOME", Home)
@@ -75,24 +76,24 @@ func NewEnvironment(host Host, m *hardware.Machine) *Environment {
 	return e
 }
 
-// Set gives an exported variable a value.
+// Set assigns a value to a variable and exports it.
 func (e *Environment) Set(name, value string) {
 	e.Vars[name] = expand.Variable{Set: true, Exported: true, Kind: expand.String, Str: value}
 }
 
-// Assign gives a variable a value and leaves it exported or not.
+// Assign assigns a value to a variable without changing whether it is exported.
 func (e *Environment) Assign(name, value string) {
 	e.Vars[name] = expand.Variable{Set: true, Exported: e.Vars[name].Exported, Kind: expand.String, Str: value}
 }
 
-// Clone returns a copy, as a subshell has it.
+// Clone returns a copy of the environment with its own variables, as for a subshell.
 func (e *Environment) Clone() *Environment {
 	inner := *e
 	inner.Vars = maps.Clone(e.Vars)
 	return &inner
 }
 
-// standardDirs are on every machine, with or without files in them (hier(7)).
+// standardDirs are the directories that exist on every machine, even when empty (see hier(7)).
 var standardDirs = [...]string{"/", "/bin", "/etc", "/home", "/mnt", "/opt", Home, "/srv", "/tmp", "/usr", "/usr/bin",
 	"/usr/local", "/usr/local/bin", "/var", "/var/lib", "/var/log", "/var/tmp"}
 
@@ -109,15 +110,16 @@ func (e *Environment) onHost(path string) string {
 	return e.HostPath(path)
 }
 
-// Busy reports whether a file cannot be written because a service runs from it.
+// IsTextBusy reports whether a file cannot be written because a running service is executing it.
 func (e *Environment) Busy(path string) bool {
 	return e.Host != nil && e.Host.Busy(e.Machine, path)
 }
 
-// Examines reports whether a shell belongs to an examination.
+// IsGrading reports whether the shell is used to grade an exam.
 func (e *Environment) Examines() bool { return e.Host != nil && e.Host.Examines() }
 
-// Script returns the text that a shell is to run for a file; ok is false if that is what is there.
+// OriginalScript returns the saved content that a shell must run in place of the file at path. ok is false if the shell
+// should run the file's current content.
 func (e *Environment) Script(path string) (script Script, ok bool) {
 	if e.Host == nil {
 		return script, false
@@ -128,7 +130,7 @@ func (e *Environment) Script(path string) (script Script, ok bool) {
 // Lookup returns a variable's value, "" if it is not set.
 func (e *Environment) Lookup(name string) string { return e.Vars[name].Str }
 
-// Getenv returns what a program that is started here finds in its environment: only what is exported.
+// Getenv returns the value of an exported variable, as a program started in this environment would see it.
 func (e *Environment) Getenv(name string) (value string, set bool) {
 	v := e.Vars[name]
 	if !v.Exported {
@@ -137,10 +139,11 @@ func (e *Environment) Getenv(name string) (value string, set bool) {
 	return v.Str, v.Set
 }
 
-// Path makes a file name absolute, as the machine's disk has it.
+// Path resolves a file name to an absolute path on the machine's disk.
 func (e *Environment) Path(name string) string { return e.onHost(e.Abs(name)) }
 
-// Abs makes a file name absolute, as programs here see it.
+// Abs resolves a file name to an absolute path as programs see it, which in a container differs from the path on the
+// machine's disk.
 func (e *Environment) Abs(name string) string {
 	if name == "~" || strings.HasPrefix(name, "~/") {
 		name = Home + name[1:]
@@ -163,10 +166,10 @@ func (e *Environment) Abs(name string) string {
 	return "/" + strings.Join(parts, "/")
 }
 
-// Names returns the names of the exported variables, sorted.
+// ExportedNames returns the names of the exported variables, sorted.
 func (e *Environment) Names() []string {
 	names := make([]string, 0, len(e.Vars))
-	for name, v := range e.Vars { // any order: sorted below
+	for name, v := range e.Vars { // any order: the names are sorted below
 		if v.Exported && v.Set {
 			names = append(names, name)
 		}

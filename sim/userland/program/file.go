@@ -8,25 +8,27 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Script is a text that a shell may run.
+// Script is the content and mode of a shell script file.
 type Script struct {
 	Text       hardware.Bytes
-	Executable bool // it has the permission for that
+	Executable bool // the file has execute permission
 }
 
-// Binary is a file that is a program of its own: kubelet, etcd.
+// Binary is file content that represents a compiled program, such as kubelet or etcd.
 type Binary interface {
-	Program() string // its name
-	Version() string // what it says when asked with --version
+	Program() string // returns the program's name
+	Version() string // returns the output of --version
 }
 
-// LocalBin is where an installation from binaries puts them; a shell looks there before the places of packages.
+// LocalBin is the directory for manually installed binaries. The shell searches it before the directories used by
+// packages.
 const LocalBin = "/usr/local/bin/"
 
-// binDirs are where programs are installed.
+// binDirs are the standard directories for executables.
 var binDirs = [...]string{"/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin"}
 
-// ProgramAt returns the name of the program that a path means where programs are installed, "" for any other path.
+// ProgramAt returns the base name of file if it is in a standard executable directory such as /usr/bin, and ""
+// otherwise.
 func ProgramAt(file string) string {
 	if dir, name := path.Split(file); slices.Contains(binDirs[:], strings.TrimSuffix(dir, "/")) {
 		return name

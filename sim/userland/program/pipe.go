@@ -10,43 +10,43 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Pipe joins a program that writes with one that reads, side by side in virtual time: who reads waits for what is
-// written. A nil Pipe is a terminal where nobody sits: it ends at once. Leaves out: that a pipe of Linux holds 64 KiB,
-// so that who writes more has to wait.
+// Pipe connects a writer and a reader that run concurrently in virtual time. Reads block until data is available. A nil
+// Pipe is an unattended terminal, which returns EOF immediately. Unlike a Linux pipe, which holds 64 KiB, a Pipe is
+// unbounded and never blocks its writer.
 type Pipe struct {
-	// OnWait is called whenever a reader begins to wait; nil: nothing is.
+	// OnWait, if not nil, is called whenever a reader starts to block.
 	OnWait func()
 
-	tty     *TTY                            // of a pseudo-terminal; nil: this is none
-	typist  func() (line string, more bool) // of a terminal where somebody sits; nil: this is none
-	device  func() string                   // of a device without end; nil: this is none
+	tty     *TTY                            // set if this pipe is the input of a pseudo-terminal
+	typist  func() (line string, more bool) // set if this pipe reads from a user's keyboard
+	device  func() string                   // set if this pipe reads from an endless device such as /dev/zero
 	unread  []byte
-	held    int  // by how many jobs that write, besides who will say End
-	ended   bool // nobody writes any more
-	left    bool // nobody reads any more
+	held    int  // number of background jobs that hold the write end, in addition to the original writer
+	ended   bool // all writers have closed the pipe
+	left    bool // the reader has closed the pipe
 	changed sim.Signal
 }
 
-// ErrPipe is what who writes to a pipe without a reader gets, after the signal SIGPIPE (EPIPE).
+// ErrPipe is returned by a write to a pipe that has no reader. It corresponds to EPIPE, which follows SIGPIPE.
 var ErrPipe = errors.New("broken pipe")
 
-// ExitPipe is the exit status of a program that SIGPIPE has ended.
+// ExitPipe is the exit status of a program terminated by SIGPIPE.
 const ExitPipe = 141
 
-// Text returns a pipe that holds a text and that nobody writes to any more: what programs read of a file.
+// TextPipe returns a pipe that yields text followed by EOF. Programs read files through such a pipe.
 func Text(text string) *Pipe { return &Pipe{unread: []byte(text), ended: true} }
 
-// Keyboard returns the terminal of a person: typist is asked for a line when a program wants one, while time stands
-// still; more is false for Ctrl-D.
+// Keyboard returns a pipe that reads from a user's terminal. It calls readLine whenever a program needs a line; virtual
+// time is paused during the call. readLine returns more == false for Ctrl-D.
 func Keyboard(typist func() (line string, more bool)) *Pipe { return &Pipe{typist: typist} }
 
-// Endless returns what is read of a device that never ends: more gives the next piece, "" that it is enough.
+// DevicePipe returns a pipe that reads from an endless device. more returns the next chunk, or "" to end the input.
 func Endless(more func() string) *Pipe { return &Pipe{device: more} }
 
-// Terminal reports whether this is no pipe, but a terminal.
+// IsTerminal reports whether the pipe stands for a terminal.
 func (p *Pipe) Terminal() bool { return p == nil || p.typist != nil || p.tty != nil }
 
-// await waits until there is more to read, or nobody writes any more.
+// fill blocks until more data may be available or all writers have closed the pipe.
 func (p *Pipe) await(proc *sim.Proc) {
 	switch {
 	case p.device != nil:
@@ -66,7 +66,8 @@ func (p *Pipe) await(proc *sim.Proc) {
 	p.unread, p.ended = append(p.unread, line...), !more
 }
 
-// Write appends to what can be read; on a pseudo-terminal, it types. Errors: ErrPipe.
+// Write appends b to the pipe. On a pseudo-terminal, b is processed as keystrokes. Write returns ErrPipe if the reader
+// has closed the pipe.
 func (p *Pipe) Write(b []byte) (int, error) {
 	if p.left {
 		return 0, ErrPipe
@@ -80,16 +81,16 @@ func (p *Pipe) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// End says that one who writes does not any more; the last one ends the pipe.
+// CloseWrite releases one writer. The pipe reaches EOF when the last writer is released.
 func (p *Pipe) End() {
 	p.held--
 	if p.held < 0 {
-		p.ended = p.ended || p.tty == nil // a pseudo-terminal delivers its lines first
+		p.ended = p.ended || p.tty == nil // a pseudo-terminal delivers its buffered lines before EOF
 		p.changed.Broadcast()
 	}
 }
 
-// Leave says that nobody reads any more.
+// CloseRead closes the read end and discards unread data. Later writes fail with ErrPipe.
 func (p *Pipe) Leave() {
 	if p != nil {
 		p.left, p.unread = true, nil
@@ -97,7 +98,7 @@ func (p *Pipe) Leave() {
 	}
 }
 
-// wait has a process wait until there is something to read; false: the end has come.
+// waitForData blocks proc until the pipe has data. It returns false at EOF.
 func (p *Pipe) wait(proc *sim.Proc) bool {
 	if p == nil {
 		return false
@@ -108,7 +109,7 @@ func (p *Pipe) wait(proc *sim.Proc) bool {
 	return len(p.unread) > 0
 }
 
-// Line takes the next line out, with its newline if it has one, waiting for it; "" at the end.
+// ReadLine blocks until a line is available and returns it, including its newline if it has one. It returns "" at EOF.
 func (p *Pipe) Line(proc *sim.Proc) string {
 	for from := 0; p != nil; {
 		if i := bytes.IndexByte(p.unread[from:], '\n'); i >= 0 || p.ended {
@@ -126,7 +127,7 @@ func (p *Pipe) Line(proc *sim.Proc) string {
 	return ""
 }
 
-// Some takes out what there is, waiting until there is something; "" at the end.
+// ReadAvailable blocks until the pipe has data and returns all of it. It returns "" at EOF.
 func (p *Pipe) Some(proc *sim.Proc) string {
 	if !p.wait(proc) {
 		return ""
@@ -136,14 +137,14 @@ func (p *Pipe) Some(proc *sim.Proc) string {
 	return text
 }
 
-// Skip drops what there is to read.
+// Discard drops the data currently buffered in the pipe.
 func (p *Pipe) Skip() {
 	if p != nil {
 		p.unread = nil
 	}
 }
 
-// All takes out what there is until the end, waiting for that.
+// ReadAll blocks until EOF and returns all data in the pipe.
 func (p *Pipe) All(proc *sim.Proc) string {
 	if p == nil {
 		return ""
@@ -156,7 +157,7 @@ func (p *Pipe) All(proc *sim.Proc) string {
 	return text
 }
 
-// Reader shows the pipe as process proc reads it, for libraries.
+// Reader returns an io.Reader that reads from the pipe on behalf of proc.
 func (p *Pipe) Reader(proc *sim.Proc) io.Reader { return &reader{p, proc} }
 
 type reader struct {
@@ -174,15 +175,15 @@ func (r *reader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// output is where a program writes.
+// hookedWriter wraps a program's stdout or stderr with optional callbacks.
 type output struct {
 	io.Writer
-	broken func()                  // nil, or called when this is a pipe that nobody reads any more
-	hold   func() (release func()) // nil, or for who waits until nobody can write here any more
-	spend  func(n int) bool        // nil, or what counts the bytes; false: they are too many
+	broken func()                  // if not nil, called when a write fails with ErrPipe
+	hold   func() (release func()) // if not nil, called for each background job that keeps this stream open
+	spend  func(n int) bool        // if not nil, charges written bytes to the budget; returns false when it is exceeded
 }
 
-// Write implements io.Writer. Errors: ErrPipe, also for who has written too much.
+// Write implements io.Writer. It returns ErrPipe if the pipe has no reader or the output budget is exceeded.
 func (o *output) Write(b []byte) (n int, err error) {
 	err = ErrPipe
 	if o.spend == nil || o.spend(len(b)) {
@@ -194,7 +195,7 @@ func (o *output) Write(b []byte) (n int, err error) {
 	return n, err
 }
 
-// each returns streams whose outputs are changed.
+// wrapOutputs returns a copy of the streams with change applied to the hooks of stdout and stderr.
 func (s Streams) each(change func(o output) *output) Streams {
 	wrap := func(w io.Writer) io.Writer {
 		if o, wrapped := w.(*output); wrapped {
@@ -211,8 +212,8 @@ func (s Streams) each(change func(o output) *output) Streams {
 	return s
 }
 
-// OnPipe returns streams that call broken when something is written to a pipe that nobody reads any more, in place of
-// what they would call otherwise.
+// OnBrokenPipe returns streams that call broken on a write to a pipe without a reader. It replaces any previous
+// callback.
 func (s Streams) OnPipe(broken func()) Streams {
 	return s.each(func(o output) *output {
 		o.broken = broken
@@ -220,7 +221,8 @@ func (s Streams) OnPipe(broken func()) Streams {
 	})
 }
 
-// Counted returns streams whose bytes spend counts; where it says that they are too many, the outputs are broken.
+// WithWriteLimit returns streams that pass the size of each write to spend. If spend returns false, the write fails as
+// on a broken pipe.
 func (s Streams) Counted(spend func(n int) bool) Streams {
 	return s.each(func(o output) *output {
 		o.spend = spend
@@ -228,7 +230,8 @@ func (s Streams) Counted(spend func(n int) bool) Streams {
 	})
 }
 
-// OnHold returns streams that call hold for each job that may write to them, and release at its end.
+// OnHold returns streams that call hold for each background job that may write to them, and call the returned release
+// function when the job ends.
 func (s Streams) OnHold(hold func() (release func())) Streams {
 	return s.each(func(o output) *output {
 		outer := o.hold
@@ -247,7 +250,7 @@ func (s Streams) OnHold(hold func() (release func())) Streams {
 	})
 }
 
-// Hold keeps the outputs open for one more who writes there, until release is called.
+// Hold keeps stdout and stderr open for an additional writer until release is called.
 func (s Streams) Hold() (release func()) {
 	var held []func()
 	for _, w := range []io.Writer{s.Stdout, s.Stderr} {
@@ -266,7 +269,7 @@ func (s Streams) Hold() (release func()) {
 	}
 }
 
-// pipeOf returns the pipe that an output is, nil if it is none.
+// pipeOf returns the Pipe underlying w, or nil if w is not a pipe.
 func pipeOf(w io.Writer) *Pipe {
 	if o, wrapped := w.(*output); wrapped {
 		w = o.Writer
@@ -278,13 +281,14 @@ func pipeOf(w io.Writer) *Pipe {
 // Piped reports whether standard output is a pipe.
 func (s Streams) Piped() bool { return pipeOf(s.Stdout) != nil }
 
-// Unread reports whether nobody reads standard output any more, for programs that look after that without writing.
+// ReaderClosed reports whether standard output is a pipe whose reader has closed it. It lets a program detect this
+// without writing.
 func (s Streams) Unread() bool {
 	p := pipeOf(s.Stdout)
 	return p != nil && p.left
 }
 
-// Terminal reports whether a person reads standard output.
+// IsTerminal reports whether standard output is a terminal.
 func (s Streams) Terminal() bool {
 	w := s.Stdout
 	if o, wrapped := w.(*output); wrapped {
@@ -294,8 +298,8 @@ func (s Streams) Terminal() bool {
 	return is
 }
 
-// Put gives the file that standard output is redirected to a content that is no text, such as a snapshot of etcd. It
-// reports whether there is such a file.
+// Put stores non-text content, such as an etcd snapshot, in the file that standard output is redirected to. It returns
+// false if standard output is not a file.
 func (s Streams) Put(content hardware.Content) bool {
 	w := s.Stdout
 	if o, wrapped := w.(*output); wrapped {
@@ -308,7 +312,7 @@ func (s Streams) Put(content hardware.Content) bool {
 	return is
 }
 
-// Bytes takes out the next n bytes, or what there is until the end, waiting for them.
+// ReadN blocks until n bytes are available and returns them. At EOF it returns fewer.
 func (p *Pipe) Bytes(proc *sim.Proc, n int) string {
 	if p == nil {
 		return ""
@@ -322,8 +326,8 @@ func (p *Pipe) Bytes(proc *sim.Proc, n int) string {
 	return text
 }
 
-// Lines goes through the lines of the files named as they come, without their ends; "-", and none named, is standard
-// input. ok becomes false if a file cannot be read.
+// Lines iterates over the lines of the named files as they arrive, without newlines. "-" or an empty list means
+// standard input. *ok is set to false if a file cannot be read.
 func (c *Call) Lines(files []string, ok *bool) iter.Seq[string] {
 	*ok = true
 	if len(files) == 0 {

@@ -9,15 +9,15 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Program can be typed.
+// Program is a command that can be run from a shell.
 type Program struct {
 	Name  string
-	Usage string            // one line
-	Help  string            // what it does, one sentence
-	Run   func(c *Call) int // returns the exit status
+	Usage string            // a one-line synopsis
+	Help  string            // a one-sentence description
+	Run   func(c *Call) int // runs the program and returns its exit status
 }
 
-// Issue is something wrong with an argument, by its index; 0 is the program itself.
+// Issue is a problem with a command-line argument. Arg is the argument's index, where 0 is the program name.
 type Issue struct {
 	Arg     int
 	Message string
@@ -30,7 +30,7 @@ const (
 	ExitNotFound      = 127
 )
 
-// Streams are what a program reads and writes.
+// Streams are a program's standard input, output and error.
 type Streams struct {
 	Stdin          *Pipe
 	Stdout, Stderr io.Writer
@@ -40,31 +40,32 @@ type Streams struct {
 type Call struct {
 	Env  *Environment
 	Proc *sim.Proc
-	Args []string // Args[0] is the program
-	Exit bool     // set by the program: the script ends here
-	// Cause is the trace event that says that the program was run. What it does after a wait is still its consequence.
+	Args []string // Args[0] is the program name
+	Exit bool     // set by the program to make the calling shell exit
+	// Cause is the trace event for running this command. It remains the cause of whatever the program does after
+	// blocking.
 	Cause sim.EventID
-	// Login, set by the program, is the shell in which all that follows is typed, until it ends.
+	// Login is set by a program that opens a nested shell. Subsequent commands run in that shell until it exits.
 	Login *Login
-	// Find returns the program of a name, nil if there is none.
+	// Find returns the named program, or nil if there is none.
 	Find func(name string) *Program
-	// Exec runs another command in an environment, for programs that do so, and returns its exit status.
+	// Exec runs another command in env and returns its exit status. It is used by programs such as env and xargs.
 	Exec func(p *sim.Proc, env *Environment, args []string, s Streams) int
 	Streams
 }
 
-// Login is a shell that a person types into inside another one.
+// Login describes an interactive shell nested inside another, as opened by ssh or su.
 type Login struct {
 	Env      *Environment
-	Farewell string                     // what the program that has opened it says at its end
-	Find     func(name string) *Program // nil: the programs are those around it
-	Lasts    func() bool                // reports whether its place is still there; nil: it is as long as the machine
-	Left     func()                     // is called at its end; nil: nothing is
-	Then     string                     // a command that is run around it after that; "": none is
+	Farewell string                     // the message printed when the nested shell exits
+	Find     func(name string) *Program // looks up programs in the nested shell; if nil, the outer shell's are used
+	Lasts    func() bool                // reports whether the shell's container still exists; if nil, the shell lasts as long as its machine
+	Left     func()                     // if not nil, called when the nested shell exits
+	Then     string                     // a command to run in the outer shell after the nested one exits; may be empty
 }
 
-// Confirm writes a question and returns the answer, one line of standard input. Nobody answers in a script, and the
-// author of its commands means them: at the end of the input the answer is y.
+// Confirm prints a question and returns one line of standard input as the answer. At EOF the answer is "y", because a
+// script has no user to ask and its author is assumed to intend the command.
 func (c *Call) Confirm(p *sim.Proc, to io.Writer, question string) string {
 	fmt.Fprint(to, question)
 	line := c.Stdin.Line(p)
@@ -72,7 +73,7 @@ func (c *Call) Confirm(p *sim.Proc, to io.Writer, question string) string {
 	if line == "" {
 		answer = "y"
 	}
-	if line == "" || !c.Stdin.Terminal() { // a terminal has shown what was typed
+	if line == "" || !c.Stdin.Terminal() { // echo the answer, unless the terminal has already done so
 		fmt.Fprintln(to, answer)
 	}
 	return answer
@@ -87,16 +88,17 @@ func (c *Call) Failf(status int, format string, args ...any) int {
 	return status
 }
 
-// Spend counts work that takes no time; a program that does too much of it ends here.
+// Spend charges work that takes no virtual time to the command's budget. If the budget is exceeded, the program is
+// terminated.
 func (c *Call) Spend(kind Work, n int) {
-	o, counted := c.Stdout.(*output) // else nobody wants to know
+	o, counted := c.Stdout.(*output) // only outputs wrapped by the shell enforce a budget
 	if counted && !c.Env.Budget.Spend(c.Proc, kind, n) && o.broken != nil {
 		o.broken()
 	}
 }
 
-// External runs main as a process of its own on the environment's machine and waits for it; its exit status is what
-// main returns. A process that is killed from outside has the status of its signal; one whose caller ends, ends too.
+// RunAsProcess runs main as a separate process on the environment's machine, waits for it and returns its exit status.
+// If a signal kills the process, the status reflects that signal. If the caller is terminated, the process is too.
 func (c *Call) External(name string, main func(p *hardware.Process, proc *sim.Proc) int) int {
 	done := sim.NewFuture[int]()
 	start := c.Env.Machine.Start
@@ -108,7 +110,7 @@ func (c *Call) External(name string, main func(p *hardware.Process, proc *sim.Pr
 		p.Go(name, func(proc *sim.Proc) {
 			proc.Because(c.Proc.Kernel().Cause())
 			code := main(p, proc)
-			if p.Alive() { // else a signal of its own has ended it, and says how
+			if p.Alive() { // otherwise a signal has already terminated the process and set its status
 				done.Resolve(code, nil)
 			}
 			p.Exit(code, "")
@@ -125,7 +127,7 @@ func (c *Call) External(name string, main func(p *hardware.Process, proc *sim.Pr
 	return code
 }
 
-// Nearest returns ` (did you mean "x"?)` for the word that shares most with name, "" when none does.
+// DidYouMean returns ` (did you mean "x"?)` for the word most similar to name, or "" if none is similar enough.
 func Nearest(name string, words []string) string {
 	best := NearestWord(name, words)
 	if best == "" {
@@ -134,7 +136,7 @@ func Nearest(name string, words []string) string {
 	return fmt.Sprintf(" (did you mean %q?)", best)
 }
 
-// NearestWord returns the word that shares most with name, or "" if none shares two thirds of its letters.
+// NearestWord returns the word most similar to name, or "" if none shares at least two thirds of its letters.
 func NearestWord(name string, words []string) string {
 	best, score := "", 0
 	for _, w := range words {
@@ -145,7 +147,7 @@ func NearestWord(name string, words []string) string {
 	return best
 }
 
-// common is the length of the longest common subsequence.
+// commonSubsequenceLen returns the length of the longest common subsequence of a and b.
 func common(a, b string) int {
 	row := make([]int, len(b)+1)
 	for i := range len(a) {
@@ -163,5 +165,5 @@ func common(a, b string) int {
 	return row[len(b)]
 }
 
-// Words joins arguments as they would be typed.
+// JoinArgs joins arguments with spaces, without quoting them.
 func Words(args []string) string { return strings.Join(args, " ") }

@@ -6,10 +6,11 @@ import (
 	"ksim/sim"
 )
 
-// Device returns what a device without end gives, nil for another path. What is read of it counts as written text does.
+// Device opens /dev/zero, /dev/random or /dev/urandom, and returns nil for any other path. Bytes read from the device
+// count against the output budget.
 func (e *Environment) Device(path string, proc *sim.Proc) *Pipe {
 	const piece = 4096
-	make := func() []byte { return make([]byte, piece) } // zeros
+	make := func() []byte { return make([]byte, piece) } // the default generator yields zero bytes
 	switch path {
 	case "/dev/zero":
 	case "/dev/urandom", "/dev/random":
@@ -33,7 +34,7 @@ func (e *Environment) Device(path string, proc *sim.Proc) *Pipe {
 	})
 }
 
-// Open returns what is read of a file, or says as the program that it cannot.
+// Open returns a pipe that reads the named file. On failure it prints the program's error message and returns false.
 func (c *Call) Open(name string) (*Pipe, bool) {
 	if device := c.Env.Device(c.Env.Path(name), c.Proc); device != nil {
 		return device, true
@@ -42,7 +43,7 @@ func (c *Call) Open(name string) (*Pipe, bool) {
 	return Text(text), ok
 }
 
-// Read returns a file's text, or says as the program that it cannot.
+// ReadFile returns the content of the named file. On failure it prints the program's error message and returns false.
 func (c *Call) Read(name string) (text string, ok bool) {
 	path := c.Env.Path(name)
 	data, err := c.Env.Machine.Disk().ReadFile(path)
@@ -63,10 +64,10 @@ func (c *Call) Read(name string) (text string, ok bool) {
 	return "", false
 }
 
-// Input returns the text of the files named, "-" being what came through the pipe; none named is that, too. It is false
-// if one of them cannot be read.
+// ReadInputs returns the concatenated content of the named files. "-" or an empty list means standard input. ok is
+// false if any file cannot be read.
 func (c *Call) Input(files []string) (text string, ok bool) {
-	defer c.Spend(Steps, 0) // who reads what was too much ends, too
+	defer c.Spend(Steps, 0) // terminate the reader too if producing its input exceeded the budget
 	if len(files) == 0 {
 		return c.Stdin.All(c.Proc), true
 	}
@@ -84,7 +85,7 @@ func (c *Call) Input(files []string) (text string, ok bool) {
 	return all.String(), ok
 }
 
-// Lines splits a text into its lines, without their ends.
+// SplitLines splits text into lines, without their newlines.
 func Lines(text string) []string {
 	if text == "" {
 		return nil

@@ -8,13 +8,13 @@ import (
 )
 
 // Models a pseudo-terminal of Linux in canonical mode (drivers/tty/n_tty.c, 6.8): programs read whole lines, keys are
-// echoed, and Backspace, Ctrl-U, Ctrl-W, Ctrl-C and Ctrl-D work. Leaves out: raw mode, the window's size, Ctrl-Z; other
-// control keys and the arrow keys do nothing.
+// echoed, and Backspace, Ctrl-U, Ctrl-W, Ctrl-C and Ctrl-D work. Leaves out: raw mode, the window size and Ctrl-Z;
+// other control keys and the arrow keys are ignored.
 
-// ExitInterrupted is the exit status of a program that Ctrl-C has ended.
+// ExitInterrupted is the exit status of a program terminated by Ctrl-C.
 const ExitInterrupted = 130
 
-// Keys that a terminal acts on.
+// Control characters that the terminal handles.
 const (
 	ctrlC     = 0x03
 	ctrlD     = 0x04
@@ -26,24 +26,25 @@ const (
 
 // TTY is the state of a pseudo-terminal.
 type TTY struct {
-	// Interrupt ends the command in the foreground; nil: there is none.
+	// Interrupt terminates the foreground command. It is nil if there is none.
 	Interrupt func()
 
 	pipe     *Pipe
 	echo     io.Writer
-	line     []byte   // that is being typed
-	lines    []string // that nobody has read yet; "" is the end of input that Ctrl-D makes
-	sequence int      // bytes of an escape sequence so far; 0: none has begun
+	line     []byte   // the line being typed
+	lines    []string // completed lines not yet read; "" marks the EOF from Ctrl-D
+	sequence int      // length of the escape sequence being received, or 0 if there is none
 }
 
-// NewTTY returns the input of a pseudo-terminal. Its Write takes keys, and they are shown on echo.
+// NewTTY returns the input pipe of a new pseudo-terminal. Bytes written to the pipe are treated as keystrokes and
+// echoed to echo.
 func NewTTY(echo io.Writer) *Pipe {
 	p := &Pipe{}
 	p.tty = &TTY{pipe: p, echo: echo}
 	return p
 }
 
-// TTY returns the pseudo-terminal that a pipe is the input of, nil if there is none.
+// TTY returns the pseudo-terminal that feeds the pipe, or nil if there is none.
 func (p *Pipe) TTY() *TTY {
 	if p == nil {
 		return nil
@@ -51,10 +52,10 @@ func (p *Pipe) TTY() *TTY {
 	return p.tty
 }
 
-// Reopen lets the next command read although Ctrl-D has ended the input of the last one.
+// Reopen clears the EOF caused by Ctrl-D, so that the next command can read from the terminal.
 func (t *TTY) Reopen() { t.pipe.ended = false }
 
-// deliver gives readers the next line, or the end of the input. It reports whether there was one.
+// deliver makes the next line, or EOF, available to readers. It returns false if there is nothing to deliver.
 func (t *TTY) deliver() bool {
 	p := t.pipe
 	if len(t.lines) == 0 {
@@ -69,7 +70,7 @@ func (t *TTY) deliver() bool {
 func (t *TTY) press(keys []byte) {
 	var shown []byte
 	show := func() {
-		_, _ = t.echo.Write(shown) // nobody may be watching
+		_, _ = t.echo.Write(shown) // ignore errors: the terminal may be detached
 		shown = nil
 	}
 	for _, key := range keys {
@@ -99,7 +100,8 @@ func (t *TTY) press(keys []byte) {
 	show()
 }
 
-// skip drops a byte of an escape sequence: ESC and a key, or ESC [ or ESC O with parameters and a final byte.
+// skipEscape consumes one byte of an escape sequence, which is either ESC and one key, or ESC [ or ESC O followed by
+// parameters and a final byte.
 func (t *TTY) skip(key byte) {
 	t.sequence++
 	if t.sequence == 2 && key != '[' && key != 'O' || t.sequence > 2 && key >= '@' {
@@ -107,7 +109,7 @@ func (t *TTY) skip(key byte) {
 	}
 }
 
-// erase removes a character, a word or the whole line, and returns how many characters that were.
+// erase deletes a character, a word or the whole line, depending on key, and returns the number of characters deleted.
 func (t *TTY) erase(key byte) int {
 	_, last := utf8.DecodeLastRune(t.line)
 	keep := len(t.line) - last

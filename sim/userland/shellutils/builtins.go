@@ -16,7 +16,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// What belongs to the session more than to files. What only a shell can do is in package bash.
+// builtins returns small commands that act on the session rather than on files. Builtins that need access to the
+// interpreter are in package bash.
 
 func builtins() []*program.Program {
 	return []*program.Program{
@@ -32,7 +33,7 @@ func builtins() []*program.Program {
 		}},
 		{Name: "hostname", Usage: "hostname", Help: "the machine's name", Run: func(c *program.Call) int {
 			name := c.Env.Machine.Name
-			if c.Env.HostPath != nil { // in a container
+			if c.Env.HostPath != nil { // in a container, use the container's host name
 				name = c.Env.Lookup("HOSTNAME")
 			}
 			c.Printf("%s\n", name)
@@ -162,10 +163,10 @@ func printf(c *program.Call) int {
 	return 0
 }
 
-// conversion is one of printf's: flags, width, precision and verb.
+// conversionPattern matches a printf conversion: flags, width, precision and verb.
 var conversion = regexp.MustCompile(`%([-+ #0]*)(\*|\d+)?(?:\.(\*|\d+))?([a-zA-Z%])`)
 
-// format puts arguments into a format, which is used again for what is left of them (printf(1)).
+// formatPrintf formats args like printf(1), reusing the format until all arguments are consumed.
 func format(layout string, args []string) (string, error) {
 	next := func() string {
 		if len(args) == 0 {
@@ -203,7 +204,7 @@ func format(layout string, args []string) (string, error) {
 	}
 }
 
-// convert does one conversion.
+// formatConversion formats a single printf conversion, taking its argument from next.
 func convert(options string, verb byte, next func() string) (string, error) {
 	switch verb {
 	case '%':
@@ -239,7 +240,7 @@ func convert(options string, verb byte, next func() string) (string, error) {
 	return "", fmt.Errorf("`%c': invalid format character, or one that is not modelled by ksim", verb)
 }
 
-// unescaped replaces \n and its kin.
+// expandEscapes interprets backslash escapes such as \n.
 func unescaped(text string) string {
 	if !strings.Contains(text, `\`) {
 		return text
@@ -262,7 +263,7 @@ func sleep(c *program.Call) int {
 			return c.Failf(1, "sleep: invalid time interval '%s'", text)
 		}
 		if length == sim.Forever {
-			_, _ = sim.NewFuture[bool]().Await(c.Proc, sim.Forever) // until it is ended
+			_, _ = sim.NewFuture[bool]().Await(c.Proc, sim.Forever) // block until the process is terminated
 		}
 		total += length
 	}
@@ -270,7 +271,7 @@ func sleep(c *program.Call) int {
 	return 0
 }
 
-// parseSleep reads a time of sleep and timeout; infinity is sim.Forever.
+// parseSleep parses a duration argument of sleep or timeout. "infinity" yields sim.Forever.
 func parseSleep(text string) (time.Duration, bool) {
 	if word := strings.ToLower(text); word == "infinity" || word == "inf" {
 		return sim.Forever, true

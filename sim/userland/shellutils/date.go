@@ -17,7 +17,7 @@ import (
 
 func date(c *program.Call) int {
 	flags := pflag.NewFlagSet("date", pflag.ContinueOnError)
-	flags.BoolP("utc", "u", false, "") // machines have no other zone
+	flags.BoolP("utc", "u", false, "") // ignored: all machines use UTC
 	at, iso := flags.StringP("date", "d", "", ""), flags.StringP("iso-8601", "I", "", "")
 	flags.Lookup("iso-8601").NoOptDefVal = "date"
 	rfc, set := flags.BoolP("rfc-email", "R", false, ""), flags.StringP("set", "s", "", "")
@@ -59,8 +59,9 @@ func date(c *program.Call) int {
 	return status
 }
 
-// moment reads a time as date -d does. Models the date strings of coreutils 9 (info coreutils, "Date input formats"):
-// any order of a date, a time of day, a zone, a weekday and relative items. Leaves out: named zones other than UTC.
+// parseDate parses a time as date -d does. It supports the date strings of coreutils 9 (info coreutils, "Date input
+// formats"): a date, a time of day, a zone, a weekday and relative items, in any order. Named zones other than UTC are
+// not supported.
 func moment(text string, now time.Time) (time.Time, bool) {
 	m := &dateString{now: now, year: now.Year(), month: now.Month(), day: now.Day(), weekday: -1}
 	rest := strings.Join(strings.Fields(strings.ToLower(text)), " ")
@@ -80,17 +81,18 @@ next:
 	return m.time(), true
 }
 
-// dateString is what has been read of one.
+// parsedDate accumulates the items of a date string during parsing.
 type dateString struct {
 	now                 time.Time
-	year, day, weekday  int // weekday: -1 if none was named
+	year, day, weekday  int // weekday is -1 if none was given
 	month               time.Month
-	clock, zone         time.Duration // since midnight; east of UTC
+	clock, zone         time.Duration // time since midnight, and offset east of UTC
 	dated, timed        bool
 	years, months, days int
 	length              time.Duration
 }
 
+// dateItem is one kind of item in a date string: a regular expression and a function that applies a match.
 type dateItem struct {
 	pattern string
 	take    func(m *dateString, found []string) bool
@@ -137,14 +139,14 @@ var dateItems = []dateItem{
 		}
 		return true
 	}},
-	{`^(\d{4})\b`, func(m *dateString, found []string) bool { // as in Jan 5 10:00:00 2026
+	{`^(\d{4})\b`, func(m *dateString, found []string) bool { // a trailing year, as in "Jan 5 10:00:00 2026"
 		m.year = integer(found[1])
 		return m.dated
 	}},
 }
 
 func integer(digits string) int {
-	n, _ := strconv.Atoi(digits) // cannot fail: a pattern has found digits, or nothing
+	n, _ := strconv.Atoi(digits) // the pattern guarantees digits or an empty string, which yields 0
 	return n
 }
 
@@ -234,7 +236,7 @@ func (m *dateString) time() time.Time {
 	}
 	if m.weekday >= 0 && !m.dated {
 		ahead := (m.weekday - int(at.Weekday()) + 7) % 7
-		if ahead > 0 && m.days >= 7 { // "next" is the first one to come
+		if ahead > 0 && m.days >= 7 { // "next" means the first such weekday after today
 			ahead -= 7
 		}
 		at = at.AddDate(0, 0, ahead)

@@ -14,9 +14,9 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models env, nohup and timeout (coreutils 9), xargs (findutils 4.9) and watch (procps 4): programs that run
-// others. Leaves out: xargs -P and -0, the screen that watch draws on (here it writes each state that differs from the
-// last).
+// Models env, nohup and timeout (coreutils 9), xargs (findutils 4.9) and watch (procps 4): programs that run other
+// programs. Leaves out: xargs -P and -0, and the full-screen display of watch, which instead prints the output whenever
+// it changes.
 
 func runners() []*program.Program {
 	return []*program.Program{
@@ -37,16 +37,16 @@ func runners() []*program.Program {
 	}
 }
 
-// exitCannot is what these programs return for what is wrong with their own arguments.
+// exitCanceled is the exit status of env, nohup and timeout when their own arguments are invalid.
 const exitCannot = 125
 
-// runnable reports whether there is such a program; a file with a slash in its name may be a script.
+// isRunnable reports whether name is a known program, or a path that may refer to a script.
 func runnable(c *program.Call, name string) bool {
 	command := c.Find(name)
 	return command != nil && command.Run != nil || strings.Contains(name, "/")
 }
 
-// own splits a program's own options from the command that follows them.
+// parseWrapperFlags parses the flags of a wrapper program and returns the command that follows them.
 func own(c *program.Call, flags *pflag.FlagSet) (command []string, ok bool) {
 	flags.SetInterspersed(false)
 	if err := flags.Parse(c.Args[1:]); err != nil {
@@ -56,7 +56,7 @@ func own(c *program.Call, flags *pflag.FlagSet) (command []string, ok bool) {
 	return flags.Args(), true
 }
 
-// env runs a command without some variables, or with others; without a command it lists them.
+// env runs a command in a modified environment. Without a command, it prints the environment.
 func env(c *program.Call) int {
 	flags := pflag.NewFlagSet("env", pflag.ContinueOnError)
 	without, none := flags.StringArrayP("unset", "u", nil, ""), flags.BoolP("ignore-environment", "i", false, "")
@@ -84,7 +84,7 @@ func env(c *program.Call) int {
 	return c.Exec(c.Proc, inner, args, c.Streams)
 }
 
-// exitTimedOut is timeout(1)'s status for a command that it has ended; exitKilled when it took SIGKILL.
+// Exit statuses of timeout(1) when the command times out: exitKilled if the signal is SIGKILL, otherwise exitTimedOut.
 const (
 	exitTimedOut = 124
 	exitKilled   = 137
@@ -93,7 +93,7 @@ const (
 func timeout(c *program.Call) int {
 	flags := pflag.NewFlagSet("timeout", pflag.ContinueOnError)
 	signal := flags.StringP("signal", "s", "TERM", "")
-	flags.StringP("kill-after", "k", "", "") // what is ended here has ended
+	flags.StringP("kill-after", "k", "", "") // ignored: commands always exit on the first signal
 	flags.Bool("foreground", false, "")
 	flags.BoolP("verbose", "v", false, "")
 	preserve := flags.Bool("preserve-status", false, "")
@@ -134,7 +134,7 @@ func timeout(c *program.Call) int {
 	return exitTimedOut
 }
 
-// nohup runs a command whose output does not go to the terminal.
+// nohup runs a command, appending its output to nohup.out if stdout is a terminal.
 func nohup(c *program.Call) int {
 	args := c.Args[1:]
 	switch {
@@ -151,12 +151,12 @@ func nohup(c *program.Call) int {
 	return inner.Script(c.Proc, `"$@" >> nohup.out 2>&1`, c.Streams)
 }
 
-// watch runs a command every two seconds and shows what is new.
+// watch runs a command periodically, every two seconds by default, and prints its output whenever it changes.
 func watch(c *program.Call) int {
 	flags := pflag.NewFlagSet("watch", pflag.ContinueOnError)
 	interval := flags.StringP("interval", "n", "2", "")
 	untitled, untilChange := flags.BoolP("no-title", "t", false, ""), flags.BoolP("chgexit", "g", false, "")
-	flags.BoolP("differences", "d", false, "") // there are no colours to show them in
+	flags.BoolP("differences", "d", false, "") // ignored: highlighting needs color output
 	args, ok := own(c, flags)
 	every, valid := parseSleep(*interval)
 	switch {
@@ -191,7 +191,7 @@ func watch(c *program.Call) int {
 	}
 }
 
-// assign sets the variables that a command line begins with, and returns the rest.
+// applyAssignments sets the leading NAME=VALUE arguments in the environment and returns the remaining arguments.
 func assign(to *program.Environment, args []string) []string {
 	for ; len(args) > 0; args = args[1:] {
 		name, value, assigns := strings.Cut(args[0], "=")
@@ -268,7 +268,7 @@ func xargs(c *program.Call) int {
 	return status
 }
 
-// unquoted splits a line into words as xargs does: quotes hold them together.
+// splitQuoted splits a line into words like xargs, honoring single and double quotes.
 func unquoted(line string) []string {
 	var words []string
 	var word strings.Builder

@@ -7,8 +7,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models bash, sh, su (util-linux 2.39) and sudo as programs: they run a script, or are typed into until `exit`. Leaves
-// out: other users than root, the files that a login shell reads.
+// Models bash, sh, su (util-linux 2.39) and sudo as programs: they run a script, or open an interactive shell that
+// lasts until `exit`. Leaves out: users other than root, and the startup files of a login shell.
 
 func runBash(c *program.Call) int {
 	invocation := bash.ParseInvocation(c.Args[1:])
@@ -46,7 +46,8 @@ func runBash(c *program.Call) int {
 	return 0
 }
 
-// follow has a shell run its standard input, command by command: what a command reads there is not run.
+// runScriptFromStdin reads and runs commands from standard input one at a time, so that input consumed by a command is
+// not executed.
 func follow(shell *bash.Shell, c *program.Call) int {
 	text := ""
 	for !shell.Exited {
@@ -57,7 +58,7 @@ func follow(shell *bash.Shell, c *program.Call) int {
 			continue
 		}
 		if line == "" || err != nil {
-			return shell.Script(c.Proc, text, c.Streams) // it says what is wrong, or ends the shell
+			return shell.Script(c.Proc, text, c.Streams) // report the syntax error, or exit the shell at EOF
 		}
 		shell.Run(c.Proc, file.Stmts, c.Streams)
 		text = ""

@@ -1,7 +1,8 @@
-// Package shellutils has the programs that belong to a session more than to files: echo, sleep, date, env, timeout,
+// Package shellutils provides programs that act on the session rather than on files: echo, sleep, date, env, timeout,
 // xargs, and the shells themselves.
 //
-// It models coreutils 9, findutils 4.9, procps 4 and util-linux 2.39. What it leaves out is said above each program.
+// It models coreutils 9, findutils 4.9, procps 4 and util-linux 2.39. The comment on each program lists what is left
+// out.
 //
 // Start reading at Builtins.
 package shellutils
@@ -10,8 +11,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Builtins returns those that a shell has in itself, and small ones.
+// Builtins returns simple shell builtins and small utilities, such as echo, cd and date.
 func Builtins() []*program.Program { return builtins() }
 
-// Runners returns those that run others.
+// Runners returns the programs that run other programs, such as env, sudo and xargs.
 func Runners() []*program.Program { return runners() }

@@ -13,29 +13,31 @@ const (
 	advice = 14 // MADV_HUGEPAGE, madvise(2)
 )
 
-// gap fills the heap up to its first huge page. It is never touched, so it takes no memory.
+// alignmentPadding fills the heap up to the first huge page boundary. It is never touched, so it uses no physical
+// memory.
 var gap strings.Builder
 
-// The heap has no handle to ask by. So a piece of it is taken, marked and given back; the heap goes on there.
+// Go does not expose the heap's address range, so init allocates a large block, marks it with madvise and frees it.
+// Later allocations reuse that range.
 func init() {
 	percent, _ := syscall.Getenv("GOGC")
 	limit, _ := syscall.Getenv("GOMEMLIMIT")
-	if percent != "" || limit != "" || !waitsToBeAsked() { // a user who has set the collector is left alone
+	if percent != "" || limit != "" || !waitsToBeAsked() { // do not interfere if the user has configured the garbage collector
 		return
 	}
-	// So large a piece would start a collection of its own.
+	// Disable the garbage collector, which an allocation this large would otherwise trigger.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	var piece strings.Builder // which does not wipe its memory, as make does when some of it was used before
+	var piece strings.Builder // unlike make, a Builder does not zero previously used memory
 	piece.Grow(Size)
 	start := unsafe.StringData(piece.String())
-	_ = syscall.Madvise(unsafe.Slice(start, Size), advice) // if the kernel will not, nothing is lost
+	_ = syscall.Madvise(unsafe.Slice(start, Size), advice) // huge pages are only an optimization, so errors are ignored
 	before := int(-uintptr(unsafe.Pointer(start)) % page)
 	piece.Reset()
 	runtime.GC()
 	gap.Grow(before)
 }
 
-// waitsToBeAsked reports whether Linux gives huge pages only to programs that ask for them.
+// hugePagesNeedMadvise reports whether Linux gives huge pages only to programs that request them with madvise.
 func waitsToBeAsked() bool {
 	file, err := syscall.Open("/sys/kernel/mm/transparent_hugepage/enabled", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 	if err != nil {

@@ -1,7 +1,7 @@
-// Package tuned hands the garbage collector of the process to package memory, and puts the heap into huge pages.
+// Package tuned enables garbage collector tuning by package memory, and places the heap in huge pages.
 //
-// Only main packages and benchmarks may import it: a library leaves the memory of its host alone. It imports little, so
-// that Go initializes it before the packages that build large tables.
+// Only main packages and benchmarks may import it, because a library must not change the memory settings of its host
+// program. It has few imports, so Go initializes it before the packages that build large tables.
 package tuned
 
 import (

@@ -1,10 +1,10 @@
-// Package snapshot turns the file of a real etcd snapshot into a text with its Kubernetes objects, which the package
-// dump reads like the output of kubectl get.
+// Package snapshot extracts the Kubernetes objects from a real etcd snapshot file as text, which package dump reads
+// like the output of "kubectl get".
 //
-// What always holds: the text has the newest version of each object that was not deleted. A key that is left out is
-// named or counted in a note, unless it holds an event or the API servers' own bookkeeping.
+// The text contains the latest version of every object that was not deleted. Each skipped key is named or counted in a
+// note, unless it holds an Event or the API server's internal bookkeeping.
 //
-// The browser engine does not have this package. Start reading at Read.
+// This package is not part of the WebAssembly build. Start reading at Read.
 package snapshot
 
 import (
@@ -30,15 +30,16 @@ import (
 	"ksim/sim/raft/dbfile"
 )
 
-// Models how API servers read what they have stored (apiserver pkg/server/storage/storage_codec.go, v0.36): protobuf or
-// JSON, in any version that a kind has had. Leaves out: decryption, CBOR, protobuf of alpha versions and of the kinds
-// in reshaped.
+// Models how API servers decode stored objects (apiserver pkg/server/storage/storage_codec.go, v0.36): protobuf or
+// JSON, in any API version that a kind has had. Leaves out: decryption, CBOR, and protobuf of alpha versions and of a
+// few beta versions whose fields differ from the stable version.
 
-// Read returns the text of a snapshot. most limits the bytes of the objects, both in the file and in the text. Errors:
-// the file is cut off or damaged, or it has too many objects, or none.
+// Read converts an etcd snapshot file to the text of a dump.Snapshot. most limits the total size of the objects in
+// bytes, both as stored and as text. It returns an error if the file is truncated or corrupt, exceeds that limit, or
+// contains no objects.
 func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 	tooMany := fmt.Errorf("the objects in the etcd snapshot have more than %d bytes, which is the limit", most)
-	const perKey = 100 // chosen: about what a key costs in a map
+	const perKey = 100 // An estimate of the memory overhead per map entry, in bytes; not measured.
 	newest, held := map[string][]byte{}, int64(0)
 	err := dbfile.Read(file, size, func(c dbfile.Change) error {
 		key := string(c.Key)
@@ -52,7 +53,7 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 		if held += int64(perKey + len(key) + len(c.Value)); held > most {
 			return tooMany
 		}
-		newest[key] = bytes.Clone(c.Value) // so that its page is freed
+		newest[key] = bytes.Clone(c.Value) // copy the value so that its database page can be freed
 		return nil
 	})
 	if err != nil {
@@ -80,23 +81,24 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 	return text.Text(), nil
 }
 
-// relative returns a key without the API servers' --etcd-prefix: /registry, or /kubernetes.io in OpenShift.
+// trimEtcdPrefix removes the API server's --etcd-prefix from a key. The prefix is /registry, or /kubernetes.io in
+// OpenShift.
 func relative(key string) string {
 	_, rest, _ := strings.Cut(strings.TrimPrefix(key, "/"), "/")
 	return rest
 }
 
-// madeAnew reports whether a key holds an event, or something that API servers keep for themselves.
+// isTransientKey reports whether a key holds an Event or the API server's internal bookkeeping.
 func madeAnew(key string) bool {
 	folder, _, _ := strings.Cut(relative(key), "/")
 	return key == "compact_rev_key" ||
 		slices.Contains([]string{"events", "ranges", "masterleases", "peerserverleases"}, folder)
 }
 
-// largestValue is the size of the largest object that is decoded. API servers accept requests of up to 3 MiB.
+// maxValueBytes is the size of the largest etcd value that is decoded. API servers accept requests of up to 3 MiB.
 const largestValue = 4 << 20
 
-// add adds the object of a key, or notes why it is left out.
+// addObject decodes an etcd value and adds it to the snapshot text, or records why it was skipped.
 func add(text *dump.Snapshot, key string, value []byte) {
 	if bytes.HasPrefix(value, []byte("k8s:enc:")) {
 		kinds, name := "objects", relative(key)
@@ -124,7 +126,7 @@ func add(text *dump.Snapshot, key string, value []byte) {
 	}
 }
 
-// printable makes a name from the file fit for a message.
+// printable truncates and escapes a name from the snapshot so that it is safe to include in a message.
 func printable(name string) string {
 	const longest = 200
 	quoted := strconv.Quote(name[:min(len(name), longest)])
@@ -133,12 +135,12 @@ func printable(name string) string {
 
 var errNoObject = errors.New("no Kubernetes object")
 
-// unknownKind names a kind and its version.
+// unknownKindError names the API version and kind of an object that cannot be decoded.
 type unknownKind string
 
 func (k unknownKind) Error() string { return "unknown kind " + string(k) }
 
-// decode returns the object of a value. One of a built-in kind is in the version that ksim stores.
+// decode decodes an etcd value into an API object. Built-in kinds are converted to the version that ksim stores.
 func decode(value []byte) (api.Object, error) {
 	envelope, isProtobuf := bytes.CutPrefix(value, []byte("k8s\x00"))
 	switch {
@@ -171,7 +173,7 @@ func decode(value []byte) (api.Object, error) {
 	return fromJSON(text)
 }
 
-// message is an object that can be read from protobuf.
+// protobufObject is an API object that can be unmarshaled from protobuf.
 type message interface {
 	api.Object
 	Unmarshal([]byte) error
@@ -199,7 +201,7 @@ func fromJSON(value []byte) (api.Object, error) {
 	return obj, runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, obj)
 }
 
-// resourceOf returns the built-in resource of a kind in any version; nil: there is none.
+// resourceOf returns the built-in resource for a kind, regardless of its version, or nil if there is none.
 func resourceOf(gvk schema.GroupVersionKind) *api.Resource {
 	for _, r := range api.Resources() {
 		if r.GVK.Kind == gvk.Kind && (r.GVK.Group == gvk.Group || gvk.Group == "extensions") {
@@ -209,14 +211,15 @@ func resourceOf(gvk schema.GroupVersionKind) *api.Resource {
 	return nil
 }
 
-// reshaped are the beta versions whose protobuf fields are not those of the version that ksim stores, and whose types
-// are not worth their size. The copy's controllers write EndpointSlices anew, and it has no devices.
+// unsupportedBetaKinds lists beta versions whose protobuf fields differ from the version that ksim stores, and whose Go
+// types are not worth the binary size. The simulated controllers recreate EndpointSlices, and the copy has no devices.
 var reshaped = []string{"autoscaling/v2beta1 HorizontalPodAutoscaler", "discovery.k8s.io/v1beta1 EndpointSlice",
 	"resource.k8s.io/v1beta1 ResourceClaim", "resource.k8s.io/v1beta1 ResourceClaimTemplate",
 	"resource.k8s.io/v1beta1 ResourceSlice"}
 
-// typeOf returns an empty object with the protobuf fields of a kind in a version; nil: ksim has no such type. Other
-// beta versions number their fields as the stable one does (generated.proto in k8s.io/api, v0.37).
+// newProtobufObject returns an empty object with the protobuf layout of the given kind and version, or nil if ksim has
+// no such type. Beta versions without a special case use the same field numbers as the stable version (generated.proto
+// in k8s.io/api, v0.37).
 func typeOf(gvk schema.GroupVersionKind) api.Object {
 	resource := resourceOf(gvk)
 	switch {

@@ -1,8 +1,8 @@
-// Package config is kubeadm's configuration: the files that --config names, and what kubeadm keeps of them in its
-// ConfigMap.
+// Package config implements kubeadm's configuration: the files passed with --config and the copy that kubeadm stores in
+// its ConfigMap.
 //
-// It models the versions of kubeadm's API that each release reads and writes. What always holds: a field is known,
-// unknown or not modelled, and the last two are said.
+// It models the kubeadm API versions that each release reads and writes. Every field is either supported, unknown or
+// not modeled, and the last two cases are reported to the user.
 //
 // Start reading at Read.
 package config

@@ -14,24 +14,24 @@ import (
 )
 
 // Models how kubeadm reads its configuration (cmd/kubeadm/app/util/config/common.go, strict/strict.go,
-// initconfiguration.go, v1.15 to v1.36): versions, kinds, unknown fields. Leaves out: configurations of kubelets and
-// kube-proxy, which are ignored and said to be.
+// initconfiguration.go, v1.15 to v1.36): API versions, kinds and unknown fields. Leaves out: kubelet and kube-proxy
+// configurations, which are ignored with a warning.
 
 const group = "kubeadm.k8s.io/"
 
-// File is what a configuration file holds; nil where it says nothing.
+// File holds the documents of a kubeadm configuration file. A field is nil if the file has no such document.
 type File struct {
 	Cluster *Cluster
 	Init    *Init
 	Join    *Join
 	Upgrade *Upgrade
-	Version string // of the API: v1beta4
+	Version string // the kubeadm API version, such as v1beta4
 }
 
-// Warning is something that kubeadm says of a file and goes on: where in its source, and what.
+// WarnFunc reports a non-fatal kubeadm warning, given the kubeadm source file that logs it and the message.
 type Warning func(place, text string)
 
-// Version is the version of the API that a release of kubeadm writes.
+// Version returns the configuration API version that a kubeadm release writes.
 func Version(r *api.Release) string {
 	for _, v := range []struct {
 		minor int
@@ -44,7 +44,7 @@ func Version(r *api.Release) string {
 	return "v1alpha2"
 }
 
-// deprecated is the version that a release still reads, "" if none.
+// deprecatedVersion returns the older API version that a kubeadm release still reads, or "" if there is none.
 func deprecated(r *api.Release) string {
 	switch {
 	case r.Minor >= 31:
@@ -59,11 +59,11 @@ func deprecated(r *api.Release) string {
 	return "v1alpha3"
 }
 
-// lastReader is the last release that reads an old version.
+// lastSupportingRelease maps each old API version to the kubeadm release that users are told to migrate it with.
 var lastReader = map[string]string{"v1alpha1": "v1.11", "v1alpha2": "v1.12", "v1alpha3": "v1.14", "v1beta1": "v1.15",
 	"v1beta2": "v1.22"}
 
-// Read reads a configuration file. Strict: what kubeadm only warns of is an error.
+// Read parses a kubeadm configuration file. If strict is set, unknown fields are errors instead of warnings.
 func Read(text []byte, kubeadm *api.Release, strict bool, warn Warning) (*File, error) {
 	f := &File{}
 	for _, document := range regexp.MustCompile(`(?m)^---.*$`).Split(string(text), -1) {
@@ -104,7 +104,7 @@ type reader struct {
 	warn    Warning
 }
 
-// supported judges the version of a document (validateSupportedVersion).
+// checkVersion checks that kubeadm supports a document's API version (upstream's validateSupportedVersion).
 func (r reader) supported(meta Meta) error {
 	version := strings.TrimPrefix(meta.APIVersion, group)
 	const migrate = "run 'kubeadm config migrate --old-config old.yaml --new-config new.yaml', which will write the " +
@@ -135,7 +135,7 @@ func (r reader) supported(meta Meta) error {
 		"k8s.io/kubernetes/cmd/kubeadm/app/apis/kubeadm/scheme/scheme.go:31")
 }
 
-// document reads one document.
+// readDocument parses one YAML document into f.
 func (f *File) document(data []byte, meta Meta, r reader) error {
 	if err := r.supported(meta); err != nil {
 		return err
@@ -185,14 +185,15 @@ func (f *File) document(data []byte, meta Meta, r reader) error {
 	return nil
 }
 
-// Fields that not all versions have. A name that means something else elsewhere is not among them.
+// Fields that exist only from v1beta4 on, or only before it. Names that have another meaning elsewhere in the file are
+// omitted.
 var (
 	newFields = []string{"encryptionAlgorithm", "certificateValidityPeriod", "caCertificateValidityPeriod", "extraEnvs",
 		"timeouts", "imagePullSerial", "dryRun"}
 	oldFields = []string{"timeoutForControlPlane", "timeout"}
 )
 
-// foreign lists the fields of a document that its version does not have.
+// unsupportedFields returns the fields of a document that its API version does not have.
 func foreign(version, data string) []string {
 	fields := oldFields
 	if version < "v1beta4" {
@@ -203,10 +204,10 @@ func foreign(version, data string) []string {
 	})
 }
 
-// changed reports whether time-outs are others than the defaults.
+// hasCustomTimeouts reports whether any timeout differs from its default.
 func changed(given map[string]any) bool {
 	usual := timeouts("v1beta4")
-	for name, value := range given { // any order: one is enough
+	for name, value := range given { // any order: any differing timeout gives the same result
 		if usual[name] != value {
 			return true
 		}
@@ -214,7 +215,7 @@ func changed(given map[string]any) bool {
 	return false
 }
 
-// Unmodelled lists the settings of a file that ksim reads and that change nothing.
+// UnmodeledSettings lists the settings in the file that ksim parses but ignores.
 func (f *File) Unmodelled() []string {
 	var list []string
 	note := func(set bool, name string) {

@@ -10,16 +10,17 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Models kubeadm.k8s.io/v1beta4 (cmd/kubeadm/app/apis/kubeadm/v1beta4/types.go, v1.36), and as far as they differ
-// v1beta1 to v1beta3. Leaves out: v1alpha3 and older, and the effect of what Unmodelled lists.
+// Models the kubeadm.k8s.io/v1beta4 configuration API (cmd/kubeadm/app/apis/kubeadm/v1beta4/types.go, v1.36) and the
+// differences in v1beta1 to v1beta3. Leaves out: v1alpha3 and older, and the effect of the settings that ksim reports
+// as not modeled.
 
-// Meta says what a document is.
+// Meta holds the apiVersion and kind of a configuration document.
 type Meta struct {
 	APIVersion string `json:"apiVersion,omitempty"`
 	Kind       string `json:"kind,omitempty"`
 }
 
-// Cluster is a ClusterConfiguration.
+// ClusterConfiguration is kubeadm's cluster-wide configuration.
 type Cluster struct {
 	APIServer            APIServer `json:"apiServer"`
 	Meta                 `json:",inline"`
@@ -40,52 +41,52 @@ type Cluster struct {
 	Scheduler            Component       `json:"scheduler"`
 }
 
-// Component is what can be said of each component of a control plane.
+// Component holds the settings common to all control plane components.
 type Component struct {
 	ExtraArgs    Args             `json:"extraArgs,omitzero"`
 	ExtraVolumes []map[string]any `json:"extraVolumes,omitempty"`
 	ExtraEnvs    []map[string]any `json:"extraEnvs,omitempty"`
 }
 
-// APIServer is what can be said of kube-apiserver.
+// APIServer holds the settings of kube-apiserver.
 type APIServer struct {
 	Component `json:",inline"`
 	CertSANs  []string `json:"certSANs,omitempty"`
-	Timeout   string   `json:"timeoutForControlPlane,omitempty"` // up to v1beta3
+	Timeout   string   `json:"timeoutForControlPlane,omitempty"` // exists only up to v1beta3
 }
 
-// Image names an image other than the release's own.
+// Image overrides the default image of a component.
 type Image struct {
 	ImageRepository string `json:"imageRepository,omitempty"`
 	ImageTag        string `json:"imageTag,omitempty"`
 }
 
-// DNS is what can be said of CoreDNS.
+// DNS holds the settings of the CoreDNS add-on.
 type DNS struct {
-	Type     string `json:"type,omitempty"` // up to v1beta2
+	Type     string `json:"type,omitempty"` // exists only up to v1beta2
 	Image    `json:",inline"`
 	Disabled bool `json:"disabled,omitempty"`
 }
 
-// Proxy is what can be said of kube-proxy.
+// Proxy holds the settings of the kube-proxy add-on.
 type Proxy struct {
 	Disabled bool `json:"disabled,omitempty"`
 }
 
-// Networking has the ranges of addresses.
+// Networking holds the cluster's DNS domain and its pod and Service subnets.
 type Networking struct {
 	DNSDomain     string `json:"dnsDomain,omitempty"`
 	PodSubnet     string `json:"podSubnet,omitempty"`
 	ServiceSubnet string `json:"serviceSubnet,omitempty"`
 }
 
-// Etcd says where etcd is.
+// Etcd configures either a local or an external etcd.
 type Etcd struct {
 	Local    *LocalEtcd     `json:"local,omitempty"`
 	External map[string]any `json:"external,omitempty"`
 }
 
-// LocalEtcd is an etcd member of a control plane.
+// LocalEtcd configures the etcd member that runs on each control plane node.
 type LocalEtcd struct {
 	Image          `json:",inline"`
 	DataDir        string           `json:"dataDir,omitempty"`
@@ -95,7 +96,7 @@ type LocalEtcd struct {
 	PeerCertSANs   []string         `json:"peerCertSANs,omitempty"`
 }
 
-// Init is an InitConfiguration.
+// Init is kubeadm's InitConfiguration.
 type Init struct {
 	Meta             `json:",inline"`
 	BootstrapTokens  []Token        `json:"bootstrapTokens,omitempty"`
@@ -108,7 +109,7 @@ type Init struct {
 	Timeouts         map[string]any `json:"timeouts,omitempty"`
 }
 
-// Token is a bootstrap token.
+// Token describes a bootstrap token.
 type Token struct {
 	Description string   `json:"description,omitempty"`
 	Expires     string   `json:"expires,omitempty"`
@@ -118,13 +119,13 @@ type Token struct {
 	Usages      []string `json:"usages,omitempty"`
 }
 
-// Endpoint is where this machine's API server listens.
+// Endpoint is the address and port of the local API server.
 type Endpoint struct {
 	AdvertiseAddress string `json:"advertiseAddress,omitempty"`
 	BindPort         int32  `json:"bindPort,omitempty"`
 }
 
-// Node is what can be said of a machine as a node.
+// NodeRegistration holds the settings for registering a machine as a Node.
 type Node struct {
 	CRISocket             string           `json:"criSocket,omitempty"`
 	IgnorePreflightErrors []string         `json:"ignorePreflightErrors,omitempty"`
@@ -135,7 +136,7 @@ type Node struct {
 	Taints                []map[string]any `json:"taints"`
 }
 
-// Join is a JoinConfiguration.
+// Join is kubeadm's JoinConfiguration.
 type Join struct {
 	Meta             `json:",inline"`
 	CACertPath       string            `json:"caCertPath,omitempty"`
@@ -148,21 +149,21 @@ type Join struct {
 	Timeouts         map[string]any    `json:"timeouts,omitempty"`
 }
 
-// JoinControlPlane has a machine join as a control plane.
+// JoinControlPlane holds the settings for joining as a control plane node.
 type JoinControlPlane struct {
 	CertificateKey   string   `json:"certificateKey,omitempty"`
 	LocalAPIEndpoint Endpoint `json:"localAPIEndpoint"`
 }
 
-// Discovery says how a machine finds its cluster.
+// Discovery configures how a joining node finds and trusts the cluster.
 type Discovery struct {
 	BootstrapToken    *BootstrapToken `json:"bootstrapToken,omitempty"`
 	File              map[string]any  `json:"file,omitempty"`
 	TLSBootstrapToken string          `json:"tlsBootstrapToken,omitempty"`
-	Timeout           string          `json:"timeout,omitempty"` // up to v1beta3
+	Timeout           string          `json:"timeout,omitempty"` // exists only up to v1beta3
 }
 
-// BootstrapToken is discovery by a token.
+// BootstrapToken configures token-based discovery.
 type BootstrapToken struct {
 	APIServerEndpoint        string   `json:"apiServerEndpoint,omitempty"`
 	CACertHashes             []string `json:"caCertHashes,omitempty"`
@@ -170,7 +171,7 @@ type BootstrapToken struct {
 	UnsafeSkipCAVerification bool     `json:"unsafeSkipCAVerification,omitempty"`
 }
 
-// Upgrade is an UpgradeConfiguration (from v1beta4 on).
+// Upgrade is kubeadm's UpgradeConfiguration, available since v1beta4.
 type Upgrade struct {
 	Meta     `json:",inline"`
 	Apply    UpgradeStep    `json:"apply"`
@@ -180,7 +181,7 @@ type Upgrade struct {
 	Timeouts map[string]any `json:"timeouts,omitempty"`
 }
 
-// UpgradeStep is what can be said of one of the commands of an upgrade.
+// UpgradeStep holds the settings of one kubeadm upgrade subcommand.
 type UpgradeStep struct {
 	KubernetesVersion         string         `json:"kubernetesVersion,omitempty"`
 	AllowExperimentalUpgrades *bool          `json:"allowExperimentalUpgrades,omitempty"`
@@ -197,13 +198,13 @@ type UpgradeStep struct {
 	SkipPhases                []string       `json:"skipPhases,omitempty"`
 }
 
-// Args are flags of a program: a list of names and values, up to v1beta3 a map.
+// Args holds a component's extra flags. They are serialized as a list of names and values, or as a map up to v1beta3.
 type Args struct {
 	Flags []spec.Flag
 	asMap bool
 }
 
-// IsZero reports whether there are none.
+// IsZero reports whether there are no flags.
 func (a Args) IsZero() bool { return len(a.Flags) == 0 }
 
 type arg struct {
@@ -211,7 +212,7 @@ type arg struct {
 	Value string `json:"value"`
 }
 
-// MarshalJSON writes the form of the version.
+// MarshalJSON encodes the flags as a list or a map, depending on the API version.
 func (a Args) MarshalJSON() ([]byte, error) {
 	if a.asMap {
 		byName := map[string]string{}
@@ -227,7 +228,7 @@ func (a Args) MarshalJSON() ([]byte, error) {
 	return json.Marshal(list)
 }
 
-// UnmarshalJSON reads either form; Read sees whether it is that of the version.
+// UnmarshalJSON accepts both the list and the map form.
 func (a *Args) UnmarshalJSON(data []byte) error {
 	if strings.HasPrefix(strings.TrimSpace(string(data)), "{") {
 		byName := map[string]string{}
@@ -235,7 +236,7 @@ func (a *Args) UnmarshalJSON(data []byte) error {
 			return err
 		}
 		a.asMap = true
-		for name, value := range byName { // any order: sorted below
+		for name, value := range byName { // any order: the flags are sorted below
 			a.Flags = append(a.Flags, spec.Flag{Name: name, Value: value})
 		}
 		slices.SortFunc(a.Flags, func(x, y spec.Flag) int { return strings.Compare(x.Name, y.Name) })

@@ -11,20 +11,20 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the defaults of kubeadm's configuration (cmd/kubeadm/app/apis/kubeadm/v1beta4/defaults.go, v1.36) and the form
-// in which it is written.
+// Models the defaults of kubeadm's configuration (cmd/kubeadm/app/apis/kubeadm/v1beta4/defaults.go, v1.36) and the
+// format in which kubeadm writes it.
 
-// PlaceholderToken is what kubeadm config print shows in the place of a token.
+// PlaceholderToken is the dummy token shown by kubeadm config print.
 const PlaceholderToken = "abcdef.0123456789abcdef"
 
-// Default returns the configuration of a cluster of which nobody says anything.
+// Default returns the default ClusterConfiguration for the given kubeadm and Kubernetes releases.
 func Default(kubeadm, kubernetes *api.Release) *Cluster {
 	c := &Cluster{KubernetesVersion: kubernetes.Version()}
 	c.Complete(kubeadm)
 	return c
 }
 
-// Complete fills in the defaults and sets the version that a release writes.
+// Complete fills in the defaults and sets the API version that the given kubeadm release writes.
 func (c *Cluster) Complete(kubeadm *api.Release) {
 	version := Version(kubeadm)
 	c.APIVersion, c.Kind = group+version, "ClusterConfiguration"
@@ -70,7 +70,7 @@ func (c *Cluster) Complete(kubeadm *api.Release) {
 	}
 }
 
-// Complete fills in the defaults of a node and sets the form of a version.
+// complete fills in the node registration defaults for the given API version.
 func (n *Node) complete(version string) {
 	if n.CRISocket == "" {
 		n.CRISocket = "unix:///var/run/containerd/containerd.sock"
@@ -85,7 +85,7 @@ func (n *Node) complete(version string) {
 	n.KubeletExtraArgs.asMap = version < "v1beta4"
 }
 
-// timeouts are the defaults of v1beta4 (SetDefaults_Timeouts).
+// defaultTimeouts returns the default timeouts of v1beta4 (upstream's SetDefaults_Timeouts), or nil for older versions.
 func timeouts(version string) map[string]any {
 	if version < "v1beta4" {
 		return nil
@@ -141,21 +141,21 @@ func (j *Join) Complete(kubeadm *api.Release) {
 	}
 }
 
-// YAML writes a configuration as kubeadm does: its fields in the order of the alphabet.
+// YAML formats a configuration document as kubeadm does, with its fields in alphabetical order.
 func YAML(document any) string {
 	text, err := yaml.Marshal(document)
 	sim.Assert(err == nil, "a configuration has a form in YAML: %v", err)
 	return string(text)
 }
 
-// Stored reads the ClusterConfiguration that kubeadm keeps in the cluster, whichever version wrote it.
+// ParseStored parses the ClusterConfiguration that kubeadm stores in the cluster, in any API version.
 func Stored(text string) (*Cluster, error) {
 	c := &Cluster{}
 	return c, yaml.Unmarshal([]byte(text), c)
 }
 
-// KubeletConfigMap is the name of the ConfigMap in which the kubelets' configuration lies; up to v1.23 each minor has
-// its own.
+// KubeletConfigMap returns the name of the ConfigMap that holds the kubelet configuration. Up to v1.23, each minor
+// release has its own.
 func KubeletConfigMap(r *api.Release) string {
 	if r.Minor <= 23 {
 		return fmt.Sprintf("kubelet-config-1.%d", r.Minor)

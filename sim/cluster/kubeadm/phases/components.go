@@ -12,20 +12,20 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// The ports of the components (the defaults of --secure-port and of etcd's URLs).
+// Default ports of the API server (--secure-port) and of etcd's client and peer URLs.
 const (
 	APIServerPort = 6443
 	etcdPort      = 2379
 	etcdPeerPort  = 2380
 )
 
-// PeerURL returns the URL at which other members of etcd reach the one on a machine.
+// PeerURL returns the peer URL of the etcd member on a machine.
 func PeerURL(machine string) string { return fmt.Sprintf("https://%s:%d", machine, etcdPeerPort) }
 
-// ClientURL returns the URL at which clients reach the member of etcd on a machine.
+// ClientURL returns the client URL of the etcd member on a machine.
 func ClientURL(machine string) string { return fmt.Sprintf("https://%s:%d", machine, etcdPort) }
 
-// Pods returns the static pods that init and upgrade write: etcd first, unless it is external.
+// Pods returns the static pods that kubeadm init and upgrade write, starting with etcd unless it is external.
 func (n *Node) Pods() []*StaticPod {
 	if n.Cluster.Etcd.External != nil {
 		return n.ControlPlane()
@@ -42,12 +42,13 @@ func (n *Node) image(name, tag string) string {
 	return cmp.Or(n.Cluster.ImageRepository, "registry.k8s.io") + "/" + name + ":" + tag
 }
 
-// JoinedEtcd returns the static pod of a member that joins. The members are NAME=URL, and it is among them.
+// JoinedEtcd returns the static pod of an etcd member that joins an existing cluster. members holds NAME=URL entries,
+// including the new member's.
 func (n *Node) JoinedEtcd(members []string) *StaticPod { return n.Etcd(members, "existing") }
 
-// Etcd returns the static pod of a member (cmd/kubeadm/app/phases/etcd/local.go getEtcdCommand, v1.36). Without members
-// and a state it is a cluster of its own. init writes that, and so does upgrade on every node: etcd reads these flags
-// only when it finds no data.
+// Etcd returns the static pod of an etcd member (cmd/kubeadm/app/phases/etcd/local.go getEtcdCommand, v1.36). With no
+// members and no state, it is configured as a single-member cluster. kubeadm init writes that form, and so does upgrade
+// on every node, which is safe because etcd reads these flags only when it has no data.
 func (n *Node) Etcd(members []string, state string) *StaticPod {
 	name := n.Machine.Name
 	client, peer := ClientURL(name), PeerURL(name)
@@ -78,13 +79,13 @@ func (n *Node) Etcd(members []string, state string) *StaticPod {
 		volumes: []hostPath{{"etcd-certs", pki.Dir + "etcd"}, {"etcd-data", EtcdDataDir}}}
 }
 
-// certificates is the volume of a component's certificates.
+// certificateVolumes returns the volumes that hold a component's certificates.
 func certificates() []hostPath {
 	return []hostPath{{"ca-certs", "/etc/ssl/certs"}, {"k8s-certs", path.Clean(pki.Dir)}}
 }
 
-// apiServer returns the static pod of an API server (cmd/kubeadm/app/phases/controlplane/manifests.go, v1.36). It is
-// given only its own member of a stacked etcd, and all members of an external one.
+// apiServerPod returns the static pod of an API server (cmd/kubeadm/app/phases/controlplane/manifests.go, v1.36). It
+// uses only the local member of a stacked etcd, but all members of an external one.
 func (n *Node) apiServer() *StaticPod {
 	c, volumes := n.Cluster, certificates()
 	servers := []string{ClientURL("127.0.0.1")}
@@ -100,7 +101,7 @@ func (n *Node) apiServer() *StaticPod {
 		for _, endpoint := range endpoints {
 			servers = append(servers, fmt.Sprint(endpoint))
 		}
-		if ca != "" && !strings.HasPrefix(ca, pki.Dir) { // getEtcdCertVolumes (phases/controlplane/volumes.go)
+		if ca != "" && !strings.HasPrefix(ca, pki.Dir) { // as in upstream's getEtcdCertVolumes (phases/controlplane/volumes.go)
 			volumes = append(volumes, hostPath{"etcd-certs-0", path.Dir(ca)})
 		}
 	}

@@ -1,9 +1,9 @@
-// Package phases has the steps by which kubeadm makes a node: the certificates, kubeconfig files and manifests that it
-// writes on a machine, and the objects that it stores in the cluster.
+// Package phases implements the steps by which kubeadm sets up a node: the certificates, kubeconfig files and manifests
+// that it writes to a machine, and the objects that it creates in the cluster.
 //
-// The installation of a new cluster (sim/cluster) and the typed commands (sim/shell/kubeadm) both use them, so a
-// cluster is the same whichever made it. What always holds: a phase takes no time and sends no request; its caller does
-// the waiting and the sending.
+// Both the initial cluster installation (sim/cluster) and the interactive kubeadm commands (sim/shell/kubeadm) use it,
+// so they produce identical clusters. A phase takes no simulated time and sends no requests; waiting and sending are
+// left to the caller.
 //
 // Start reading at Node.
 package phases

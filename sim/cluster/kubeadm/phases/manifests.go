@@ -17,30 +17,31 @@ import (
 )
 
 // Models the static pod manifests that kubeadm writes (cmd/kubeadm/app/phases/controlplane/manifests.go,
-// phases/etcd/local.go, util/staticpod/utils.go, v1.36). Leaves out: the volumes of further certificates,
-// security contexts, seccomp profiles.
+// phases/etcd/local.go, util/staticpod/utils.go, v1.36). Leaves out: additional certificate volumes, security contexts
+// and seccomp profiles.
 
-// StaticPod says what differs between the manifests of the control plane's components.
+// StaticPod holds the parts of a manifest that differ between control plane components.
 type StaticPod struct {
 	Component string
 	image     string
 	Command   []string
 	port      int32
 	scheme    corev1.URIScheme
-	host      string // that probes ask
+	host      string // the host that probes connect to
 	probes    api.ProbeSet
 	cpu       string
 	memory    string
 	volumes   []hostPath
 }
 
-// hostPath is a directory or file of the machine that a container has under the same name.
+// hostPath is a host directory or file that is mounted into the container at the same path.
 type hostPath struct{ name, path string }
 
-// Path returns the file in which the kubelet looks for the manifest.
+// Path returns the path of the pod's manifest in the kubelet's static pod directory.
 func (s *StaticPod) Path() string { return ManifestDir + "/" + s.Component + ".yaml" }
 
-// Manifest makes a static pod's manifest. Most are read by a kubelet alone, which wants the pod and not its text.
+// Manifest returns the static pod's manifest file. The YAML is rendered lazily, because usually only the kubelet reads
+// the file, and it uses the Pod object directly.
 func (s *StaticPod) Manifest() *hardware.Rendered {
 	pod := &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
@@ -83,7 +84,8 @@ func (s *StaticPod) Manifest() *hardware.Rendered {
 	}}
 }
 
-// probe makes a probe of kubeadm's: time-out 15 s (cmd/kubeadm/app/util/staticpod/utils.go createHTTPProbe).
+// probe returns a probe as kubeadm configures it, with a 15s timeout (cmd/kubeadm/app/util/staticpod/utils.go
+// createHTTPProbe). It returns nil if path is "".
 func (s *StaticPod) probe(path string, period, failures, delay int32) *corev1.Probe {
 	if path == "" {
 		return nil
@@ -101,8 +103,8 @@ func (s *StaticPod) probe(path string, period, failures, delay int32) *corev1.Pr
 	return probe
 }
 
-// CommandLine returns a program with its flags. The defaults are NAME=VALUE, and are left out if the value is empty. An
-// extra flag replaces the default of its name; the others come at the end.
+// CommandLine returns a program's argv. Each default has the form NAME=VALUE and is omitted if its value is empty. An
+// extra flag replaces the default of the same name or is appended.
 func CommandLine(program string, extra []spec.Flag, defaults ...string) []string {
 	argv := []string{program}
 	for _, flag := range defaults {

@@ -18,10 +18,10 @@ import (
 )
 
 // Models the phases of kubeadm init and join that write certificates, kubeconfig files and the kubelet's files
-// (cmd/kubeadm/app/phases/certs, kubeconfig, kubelet, v1.12 to v1.36). Leaves out: the kubelet's request for its
-// certificate; it has one at once.
+// (cmd/kubeadm/app/phases/certs, kubeconfig, kubelet, v1.12 to v1.36). Leaves out: the kubelet's certificate signing
+// request; the kubelet gets its certificate immediately.
 
-// The places of kubeadm's files.
+// Paths of the files that kubeadm manages.
 const (
 	Dir           = "/etc/kubernetes/"
 	ManifestDir   = Dir + "manifests"
@@ -33,23 +33,23 @@ const (
 	EtcdDataDir   = "/var/lib/etcd"
 )
 
-// Node is a machine on which kubeadm runs, and what kubeadm knows there.
+// Node is a machine on which kubeadm runs, together with the inputs of its phases.
 type Node struct {
 	Machine *hardware.Machine
-	Kubeadm *api.Release    // its own release
-	Release *api.Release    // of the control plane
-	Cluster *config.Cluster // nil on a worker
-	Server  string          // the URL at which all nodes reach the API
-	Address string          // of this machine's API server; "": the machine's own
-	First   bool            // the command is init, not join
-	Dry     bool            // nothing is written
-	Out     io.Writer       // for kubeadm's messages; nil: there are none
+	Kubeadm *api.Release    // the release of kubeadm itself
+	Release *api.Release    // the release of the control plane
+	Cluster *config.Cluster // nil on a worker node
+	Server  string          // the API server URL shared by all nodes
+	Address string          // the local API server's advertise address; "" means the machine's IP
+	First   bool            // true for kubeadm init, false for kubeadm join
+	Dry     bool            // if set, no files are written
+	Out     io.Writer       // receives kubeadm's messages; nil discards them
 }
 
-// Worded is the first minor release whose init is made of phases, and has their names in its messages.
+// PhasedInitMinor is the first minor release whose kubeadm init is organized in phases and names them in its output.
 const Worded = 13
 
-// Say prints a message in the words of old releases, or in those of newer ones.
+// Print prints a kubeadm message, using oldFormat for releases before PhasedInitMinor and format otherwise.
 func (n *Node) Say(old, now string, args ...any) {
 	if n.Kubeadm.Minor < Worded {
 		now = old
@@ -59,17 +59,17 @@ func (n *Node) Say(old, now string, args ...any) {
 	}
 }
 
-// Terms returns how long a configuration wants certificates to be valid.
+// CertValidity returns the certificate validity periods set in a configuration.
 func Terms(c *config.Cluster) pki.Terms {
 	return pki.Terms{Certificate: c.Validity.Duration, Authority: c.CAValidity.Duration}
 }
 
 func (n *Node) address() string { return cmp.Or(n.Address, n.Machine.IP()) }
 
-// OwnServer returns the URL of this machine's API server.
+// LocalServer returns the URL of this machine's API server.
 func (n *Node) OwnServer() string { return fmt.Sprintf("https://%s:%d", n.address(), APIServerPort) }
 
-// ManagersServer returns the URL that the controller manager and the scheduler of this machine use.
+// ManagersServer returns the API server URL used by this machine's controller manager and scheduler.
 func (n *Node) ManagersServer() string {
 	if n.Kubeadm.LocalAPIServer {
 		return n.OwnServer()
@@ -77,7 +77,7 @@ func (n *Node) ManagersServer() string {
 	return n.Server
 }
 
-// kubeletServer returns the URL that the kubelet of this machine uses.
+// kubeletServer returns the API server URL used by this machine's kubelet.
 func (n *Node) kubeletServer() string {
 	if n.Cluster != nil && n.Kubeadm.KubeletLocalAPIServer && !n.Machine.Datacenter().Kernel().Broken("local API server") {
 		return n.OwnServer()
@@ -95,10 +95,11 @@ func (n *Node) write(path string, content hardware.Content) error {
 	return nil
 }
 
-// SharedFile is a file that all control plane nodes have in common, with its name in the Secret kubeadm-certs.
+// SharedFile is a file that all control plane nodes share, with its key in the kubeadm-certs Secret.
 type SharedFile struct{ Name, Path string }
 
-// Shared lists the files that a control plane node needs from another one before it joins (phases/copycerts).
+// SharedFiles lists the files that a control plane node must copy from an existing one before it joins
+// (phases/copycerts).
 func Shared(c *config.Cluster) []SharedFile {
 	files := []string{"ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key"}
 	var list []SharedFile
@@ -114,13 +115,13 @@ func Shared(c *config.Cluster) []SharedFile {
 	return list
 }
 
-// external returns the path of a file that the configuration of an external etcd names.
+// externalEtcdFile returns the file path in the given field of the external etcd configuration.
 func external(c *config.Cluster, field string) string {
 	path, _ := c.Etcd.External[field].(string)
 	return path
 }
 
-// Certificates is the phase certs: it makes those that are missing. New authorities get the serial number.
+// WriteCertificates runs the certs phase, which creates any missing certificates. New CAs get the given serial number.
 func (n *Node) Certificates(serial string) error {
 	for _, c := range pki.Certificates(n.Cluster.Etcd.External == nil) {
 		if _, err := c.Read(n.Machine); err == nil {
@@ -158,7 +159,7 @@ func (n *Node) Certificates(serial string) error {
 	return pki.MakeAccountKeys(n.Machine)
 }
 
-// sayNames prints the names and addresses in a server's certificate.
+// printSANs prints the DNS names and IP addresses of a serving certificate.
 func (n *Node) sayNames(c *pki.Certificate) {
 	names, ips := []string{n.Machine.Name}, []string{n.address()}
 	switch c.Name {
@@ -182,13 +183,14 @@ func (n *Node) sayNames(c *pki.Certificate) {
 		"[certs] %s serving cert is signed for DNS names %v and IPs %v", c.File, slices.Compact(names), ips)
 }
 
-// Kubeconfigs is the phase kubeconfig: it writes the files of a control plane, or only one of them, such as "admin".
+// WriteKubeconfigs runs the kubeconfig phase. It writes all kubeconfig files of a control plane node, or just the one
+// named by only, such as "admin".
 func (n *Node) Kubeconfigs(only string) error {
 	files := [][3]string{{"admin", n.Server, "kubernetes-admin"}}
 	if n.First && n.Kubeadm.Minor >= 29 {
 		files = append(files, [3]string{"super-admin", n.Server, "kubernetes-super-admin"})
 	}
-	if n.First { // the kubelets of other nodes ask for their certificates
+	if n.First { // kubelets on joining nodes use TLS bootstrapping instead
 		files = append(files, [3]string{"kubelet", n.kubeletServer(), nodeUser + n.Machine.Name})
 	}
 	files = append(files, [3]string{"controller-manager", n.ManagersServer(), "system:kube-controller-manager"},
@@ -213,18 +215,19 @@ func (n *Node) Kubeconfigs(only string) error {
 	return nil
 }
 
-// nodeUser is how the user names of kubelets begin.
+// nodeUserPrefix is the prefix of kubelet user names.
 const nodeUser = "system:node:"
 
-// KubeletFiles writes the files that the kubelet's unit names; that is the first half of the phase kubelet-start.
+// WriteKubeletFiles writes the files that the kubelet's unit refers to. This is the first half of the kubelet-start
+// phase.
 func (n *Node) KubeletFiles() error {
 	return cmp.Or(n.write(KubeletFlags, hardware.Bytes("KUBELET_KUBEADM_ARGS=\"\"\n")),
 		n.write(KubeletConfig, hardware.Bytes(packages.KubeletConfig)))
 }
 
-// KubeletIdentity writes what a kubelet has after its TLS bootstrap: the certificate of the cluster's authority, its
-// own certificates, and its kubeconfig. A kubelet renews these certificates itself, so they are always valid for a
-// year.
+// WriteKubeletCredentials writes the files that a kubelet has after TLS bootstrapping: the cluster's CA certificate,
+// its own certificates and its kubeconfig. The kubelet rotates its certificates itself, so they are always valid for
+// one year.
 func (n *Node) KubeletIdentity(authority hardware.Certificate) error {
 	const dir = "/var/lib/kubelet/pki/"
 	name, now := n.Machine.Name, n.Machine.Clock().Now().UTC()
@@ -242,8 +245,8 @@ func (n *Node) KubeletIdentity(authority hardware.Certificate) error {
 			controlplane.Identity{Authority: authority.Subject, Certificate: own})))
 }
 
-// ProxyIdentity writes the kubeconfig of a kube-proxy that is a service of the machine. It stands for the token that
-// the add-on has, and so it does not expire.
+// WriteProxyKubeconfig writes the kubeconfig of a kube-proxy that runs as a systemd service. Its certificate stands in
+// for the add-on's token and therefore never expires.
 func (n *Node) ProxyIdentity(authority string) error {
 	const user = "system:kube-proxy"
 	return n.write(ProxyConf, controlplane.KubeconfigWith(n.Server, user,

@@ -19,10 +19,10 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the objects that kubeadm stores in a cluster (cmd/kubeadm/app/phases/uploadconfig, markcontrolplane,
+// Models the objects that kubeadm creates in a cluster (cmd/kubeadm/app/phases/uploadconfig, markcontrolplane,
 // bootstraptoken, v1.36). Leaves out: the ClusterStatus of releases up to v1.21.
 
-// ClusterInfo is the name of the ConfigMap in kube-public by which nodes find the cluster's authority.
+// ClusterInfo is the name of the ConfigMap in kube-public from which joining nodes get the cluster's CA certificate.
 const ClusterInfo = "cluster-info"
 
 func configMap(namespace, name, key, text string) *corev1.ConfigMap {
@@ -30,13 +30,13 @@ func configMap(namespace, name, key, text string) *corev1.ConfigMap {
 		Data: map[string]string{key: text}}
 }
 
-// Configuration returns the ConfigMaps of the phase upload-config: kubeadm's own configuration, and the kubelets'.
+// ConfigMaps returns the two ConfigMaps of the upload-config phase: kubeadm's configuration and the kubelet's.
 func (n *Node) Configuration() (kubeadm, kubelet *corev1.ConfigMap) {
 	return configMap(metav1.NamespaceSystem, "kubeadm-config", "ClusterConfiguration", config.YAML(n.Cluster)),
 		configMap(metav1.NamespaceSystem, config.KubeletConfigMap(n.Release), "kubelet", packages.KubeletConfig)
 }
 
-// Labels returns the labels of control plane nodes.
+// Labels returns the label keys of control plane nodes.
 func (n *Node) Labels() []string {
 	labels := slices.Clone(n.Kubeadm.ControlPlaneLabels)
 	if n.Kubeadm.Minor >= 21 {
@@ -45,7 +45,8 @@ func (n *Node) Labels() []string {
 	return labels
 }
 
-// Mark returns the patch of the phase mark-control-plane. A kubelet may not give its own Node these labels.
+// MarkControlPlanePatch returns the Node patch of the mark-control-plane phase. A kubelet is not allowed to set these
+// labels on its own Node.
 func (n *Node) Mark() []byte {
 	labels := map[string]string{}
 	for _, key := range n.Labels() {
@@ -56,7 +57,8 @@ func (n *Node) Mark() []byte {
 	return patch
 }
 
-// Authority returns the certificate of the cluster's authority. Errors: the file is missing, or no certificate.
+// CACertificate reads the cluster's CA certificate from the machine. It fails if the file is missing or is not a
+// certificate.
 func (n *Node) Authority() (hardware.Certificate, error) {
 	text, err := n.Machine.Disk().ReadFile(pki.Dir + "ca.crt")
 	if err != nil {
@@ -65,8 +67,8 @@ func (n *Node) Authority() (hardware.Certificate, error) {
 	return hardware.ParseCertificate(text)
 }
 
-// Bootstrap returns the requests of the phase bootstrap-token: they create the first token, the roles of nodes that
-// join, and cluster-info. Errors: those of Authority.
+// BootstrapRequests returns the requests of the bootstrap-token phase, which create the first token, the RBAC rules for
+// joining nodes and cluster-info. It fails if the CA certificate cannot be read.
 func (n *Node) Bootstrap(token string, ttl time.Duration) ([]*api.Request, error) {
 	authority, err := n.Authority()
 	if err != nil {
@@ -84,20 +86,20 @@ func (n *Node) Bootstrap(token string, ttl time.Duration) ([]*api.Request, error
 		string(controlplane.ClusterInfo(n.Server, authority))))), nil
 }
 
-// Create returns the request that creates an object.
+// CreateRequest returns a request that creates an object.
 func Create(kind *api.Resource, o api.Object) *api.Request {
 	return &api.Request{Verb: api.Create, Resource: kind, Namespace: o.GetNamespace(), Name: o.GetName(), Object: o}
 }
 
-// TokenPrefix is how the names of the Secrets of tokens begin (k8s.io/cluster-bootstrap token/api/types.go, v0.36).
+// TokenPrefix is the name prefix of bootstrap token Secrets (k8s.io/cluster-bootstrap token/api/types.go, v0.36).
 const TokenPrefix = "bootstrap-token-"
 
-// Random returns the machine's stream for tokens and keys.
+// Random returns the machine's random stream for generating tokens and keys.
 func (n *Node) Random() *sim.Stream {
 	return n.Machine.Datacenter().Kernel().Rand("kubeadm/" + n.Machine.Name)
 }
 
-// NewToken makes a token: an ID of 6 characters, a dot, and a secret of 16.
+// NewToken generates a bootstrap token: a 6-character ID, a dot and a 16-character secret.
 func (n *Node) NewToken() string {
 	const digits = "0123456789abcdefghijklmnopqrstuvwxyz"
 	random, text := n.Random(), make([]byte, 22)
@@ -107,7 +109,7 @@ func (n *Node) NewToken() string {
 	return string(text[:6]) + "." + string(text[6:])
 }
 
-// Token returns the Secret of a token with which nodes can join; with a ttl of 0 it never expires.
+// TokenSecret returns the Secret of a bootstrap token that nodes can join with. A ttl of 0 means that it never expires.
 func (n *Node) Token(token string, ttl time.Duration, description string) *corev1.Secret {
 	secret := n.BareToken(token, ttl, description)
 	secret.Data["usage-bootstrap-authentication"], secret.Data["usage-bootstrap-signing"] = []byte("true"), []byte("true")
@@ -115,7 +117,7 @@ func (n *Node) Token(token string, ttl time.Duration, description string) *corev
 	return secret
 }
 
-// BareToken returns the Secret of a token that cannot be used for anything.
+// BareTokenSecret returns the Secret of a bootstrap token that has no usages enabled.
 func (n *Node) BareToken(token string, ttl time.Duration, description string) *corev1.Secret {
 	id, secret, _ := strings.Cut(token, ".")
 	data := map[string][]byte{"token-id": []byte(id), "token-secret": []byte(secret)}

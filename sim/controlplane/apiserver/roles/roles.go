@@ -1,6 +1,6 @@
-// Package roles has the roles of RBAC, and their bindings, that a new cluster has.
+// Package roles provides the default RBAC roles and bindings of a new cluster.
 //
-// It is driven by calls. Start reading at Default.
+// Start reading at Default.
 package roles
 
 import (
@@ -15,7 +15,7 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the default roles and their bindings: those of kube-apiserver, and those that kubeadm init adds
+// Models the default roles and their bindings: those created by kube-apiserver and those added by kubeadm init
 // (plugin/pkg/auth/authorizer/rbac/bootstrappolicy, cmd/kubeadm/app/phases/{bootstraptoken,kubelet,uploadconfig}, v1.33
 // to v1.37). Leaves out: most differences in releases before v1.33.
 
@@ -26,36 +26,38 @@ var (
 	kubeadm string
 )
 
-// Set is roles and bindings, by the resource they are of.
+// Set holds roles and bindings, grouped by resource.
 type Set map[*api.Resource][]api.Object
 
-// Kinds are the resources of a Set, in the order in which they are made.
+// Kinds lists the resources of a Set in creation order.
 var Kinds = [...]*api.Resource{api.ClusterRoles, api.ClusterRoleBindings, api.Roles, api.RoleBindings}
 
-// Default returns what kube-apiserver of v1.minor makes. The rules of aggregated roles are filled in.
+// Default returns the roles and bindings that kube-apiserver creates in the given minor release. Aggregated roles
+// already include their rules.
 func Default(minor int) Set {
 	r := reader{minor: minor, set: Set{}, into: map[string][]*rbacv1.ClusterRole{}, bootstrap: true}
 	r.read(defaults)
-	for _, sum := range [...]string{"view", "edit", "admin"} { // each has the one before
+	for _, sum := range [...]string{"view", "edit", "admin"} { // order matters: each of these roles aggregates the previous one
 		r.aggregate(sum)
 	}
 	return r.set
 }
 
-// Kubeadm returns what kubeadm init of v1.minor adds. kubelets is the name of the ConfigMap for kubelets.
+// Kubeadm returns the roles and bindings that kubeadm init adds in the given minor release. kubelets is the name of the
+// kubelet configuration's ConfigMap.
 func Kubeadm(minor int, kubelets string) Set {
 	r := reader{minor: minor, set: Set{}}
 	r.read(strings.ReplaceAll(kubeadm, "kubelet-config", kubelets))
 	return r.set
 }
 
-// reader reads a table; default.txt says how one is written.
+// tableParser parses a table of roles. The format is described in default.txt.
 type reader struct {
 	minor     int
 	set       Set
-	rules     *[]rbacv1.PolicyRule             // of the role that is being read; nil: this release has it not
-	into      map[string][]*rbacv1.ClusterRole // by the aggregated role that has their rules
-	bootstrap bool                             // the objects are kube-apiserver's own
+	rules     *[]rbacv1.PolicyRule             // rules of the role being parsed; nil if this release lacks that role
+	into      map[string][]*rbacv1.ClusterRole // the roles that contribute to each aggregated role
+	bootstrap bool                             // the objects get kube-apiserver's bootstrap label and annotation
 }
 
 func (r *reader) read(table string) {
@@ -77,7 +79,8 @@ func (r *reader) read(table string) {
 	}
 }
 
-// released takes the releases off a line, 34+ or -35, and reports whether this one is among them.
+// stripReleaseRange removes a trailing release range, such as 34+ or -35, from a line and reports whether it includes
+// the parser's release.
 func (r *reader) released(words []string) ([]string, bool) {
 	last := words[len(words)-1]
 	if from, err := strconv.Atoi(strings.TrimSuffix(last, "+")); err == nil {
@@ -86,7 +89,7 @@ func (r *reader) released(words []string) ([]string, bool) {
 	return words, true
 }
 
-// role adds a role and its binding.
+// addRole adds a role and its binding.
 func (r *reader) role(name string, options []string) {
 	var subjects []rbacv1.Subject
 	namespace, short, namespaced := strings.Cut(name, "/")
@@ -140,7 +143,7 @@ func (r *reader) role(name string, options []string) {
 
 func (r *reader) add(to *api.Resource, o api.Object) { r.set[to] = append(r.set[to], o) }
 
-// aggregateTo begins the label of roles whose rules an aggregated role has.
+// aggregateLabelPrefix is the prefix of the label that adds a role's rules to an aggregated role.
 const aggregateTo = "rbac.authorization.k8s.io/aggregate-to-"
 
 func (r *reader) meta(namespace, name string) metav1.ObjectMeta {
@@ -166,7 +169,7 @@ func (r *reader) aggregate(name string) {
 	}
 }
 
-// subject reads a subject: group/NAME, user/NAME, or account/NAME for a ServiceAccount in kube-system.
+// parseSubject parses group/NAME, user/NAME, or account/NAME for a ServiceAccount in kube-system.
 func subject(text string) rbacv1.Subject {
 	kind, name, _ := strings.Cut(text, "/")
 	switch kind {
@@ -178,11 +181,11 @@ func subject(text string) rbacv1.Subject {
 	return rbacv1.Subject{Kind: rbacv1.GroupKind, APIGroup: rbacv1.GroupName, Name: name}
 }
 
-// verbs are the words for several verbs.
+// verbAliases expands the shorthands "all", "read" and "write" to lists of verbs.
 var verbs = strings.NewReplacer("all", "create,delete,deletecollection,get,list,patch,update,watch",
 	"read", "get,list,watch", "write", "create,delete,deletecollection,patch,update")
 
-// rule reads a rule. Its lists are sorted, as those of the real ones are (pkg/apis/rbac/v1/helpers.go).
+// parseRule parses a policy rule. Its lists are sorted, as upstream's are (pkg/apis/rbac/v1/helpers.go).
 func rule(words []string) rbacv1.PolicyRule {
 	if words[0] == "events" {
 		words = []string{"create,patch,update", "core,events.k8s.io", "events"}

@@ -32,7 +32,7 @@ func TestAnAggregatedRoleHasTheRulesOfItsParts(t *testing.T) {
 	}, rules["system:node-problem-detector"])
 }
 
-// The API server creates them without validation.
+// The API server creates the default roles without validating them, so this test does.
 func TestDefaultRolesAreValid(t *testing.T) {
 	for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
 		for resource, objects := range Default(minor) {

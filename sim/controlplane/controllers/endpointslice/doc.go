@@ -1,12 +1,12 @@
-// Package endpointslice decides what the EndpointSlices and the Endpoints of a Service should say: which pods, in which
-// slice, with which ports, and which slices are to be made, changed or removed for it.
+// Package endpointslice computes the desired EndpointSlices and Endpoints of a Service: which pods they list, in which
+// slice and with which ports, and which slices must be created, updated or deleted.
 //
-// It leaves out topology hints and trafficDistribution, and addresses that are not of IPv4.
+// It leaves out topology hints, trafficDistribution, and pod addresses other than IPv4.
 //
-// What always holds: nothing is written here, and what is given is not changed; an endpoint stays in its slice as long
-// as it is wanted; as few slices as possible change.
+// Invariants: the package sends no API requests and, except for Truncate, does not modify its arguments; an endpoint
+// stays in its slice for as long as it is needed; as few slices as possible are changed.
 //
-// It is driven by the controllers that write Endpoints and EndpointSlices.
+// It is used by the controllers that write Endpoints and EndpointSlices.
 //
-// Start reading at Reconciler.Reconcile, then place.
+// Start reading at Reconciler.Reconcile, then Reconciler.distribute.
 package endpointslice

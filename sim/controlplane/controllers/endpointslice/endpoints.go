@@ -10,15 +10,15 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the content of an Endpoints object (pkg/controller/endpoint/endpoints_controller.go and pkg/api/v1/endpoints/
-// util.go, v1.36, K@1.20): subsets of addresses with the same ports, at most 1000 addresses from v1.22 on. Leaves out:
-// the annotation by which v1.21 warns of too many.
+// Models the content of an Endpoints object (pkg/controller/endpoint/endpoints_controller.go and
+// pkg/api/v1/endpoints/util.go, v1.36, K@1.20): subsets of addresses with the same ports, limited to 1000 addresses
+// since v1.22. Leaves out: the annotation with which v1.21 warns about too many addresses.
 
-// maxCapacity is how many addresses an Endpoints object has at most (endpoints_controller.go maxCapacity).
+// maxCapacity is the maximum number of addresses in an Endpoints object (endpoints_controller.go maxCapacity).
 const maxCapacity = 1000
 
-// Amend returns what the Endpoints of a Service should say when some of its pods have changed since they were right;
-// false: that takes all its pods.
+// Amend incrementally updates the subsets of a Service's Endpoints for the pods that have changed since current was
+// correct. It returns false if the subsets must be recomputed from all pods.
 func Amend(release *api.Release, service *corev1.Service, pods Pods,
 	current []corev1.EndpointSubset) ([]corev1.EndpointSubset, bool) {
 	if len(current) != 1 {
@@ -37,10 +37,10 @@ func samePort(a, b corev1.EndpointPort) bool {
 	return a.Name == b.Name && a.Port == b.Port && a.Protocol == b.Protocol && ptr.Equal(a.AppProtocol, b.AppProtocol)
 }
 
-// Subsets returns what the Endpoints of a Service should say of its pods, which are all that it selects.
+// Subsets computes the subsets of a Service's Endpoints from all the pods that it selects.
 func Subsets(release *api.Release, service *corev1.Service, pods []*corev1.Pod) []corev1.EndpointSubset {
-	offers := map[corev1.EndpointPort][]int{} // the addresses, by their place in all, that have a port
-	var ports []corev1.EndpointPort           // the keys of offers, as they were found
+	offers := map[corev1.EndpointPort][]int{} // for each port, the indexes in all of the addresses that serve it
+	var ports []corev1.EndpointPort           // the keys of offers, in insertion order
 	all := addressesOf(release, service, pods)
 	for i := range all {
 		for _, port := range addressPorts(service, all[i].pod) {
@@ -77,7 +77,8 @@ func Subsets(release *api.Release, service *corev1.Service, pods []*corev1.Pod) 
 	return subsets
 }
 
-// amend returns a subset of all pods with some addresses replaced; they all have the same ports.
+// replaceAddresses returns subset with the addresses of the changed pods replaced. All addresses must have the same
+// ports.
 func amend(subset corev1.EndpointSubset, pods *Pods, replacing []podAddress) []corev1.EndpointSubset {
 	changed := func(a corev1.EndpointAddress) bool {
 		_, is := pods.Changed[a.TargetRef.Name]
@@ -102,7 +103,7 @@ func amend(subset corev1.EndpointSubset, pods *Pods, replacing []podAddress) []c
 	return []corev1.EndpointSubset{subset}
 }
 
-// compareAddresses is the order of addresses (LessEndpointAddress).
+// compareAddresses orders addresses by IP, then by pod UID (LessEndpointAddress).
 func compareAddresses(a, b corev1.EndpointAddress) int {
 	return cmp.Or(cmp.Compare(a.IP, b.IP), cmp.Compare(a.TargetRef.UID, b.TargetRef.UID))
 }
@@ -113,7 +114,7 @@ type podAddress struct {
 	address corev1.EndpointAddress
 }
 
-// addressesOf returns the addresses of the pods that belong into a Service's Endpoints, in the order of their text.
+// addressesOf returns the addresses of the pods that belong in a Service's Endpoints, sorted by compareAddresses.
 func addressesOf(release *api.Release, service *corev1.Service, pods []*corev1.Pod) []podAddress {
 	var all []podAddress
 	anyState := service.Spec.PublishNotReadyAddresses
@@ -133,8 +134,8 @@ func addressesOf(release *api.Release, service *corev1.Service, pods []*corev1.P
 	return all
 }
 
-// addressPorts returns the ports that a pod has of a Service, by hash; a headless one without ports has one without
-// number.
+// addressPorts returns the Service's ports as resolved for pod, sorted by hash. A headless Service without ports yields
+// one placeholder port.
 func addressPorts(service *corev1.Service, pod *corev1.Pod) []corev1.EndpointPort {
 	if len(service.Spec.Ports) == 0 && service.Spec.ClusterIP == corev1.ClusterIPNone {
 		return []corev1.EndpointPort{{Port: -1}}
@@ -151,7 +152,7 @@ func addressPorts(service *corev1.Service, pod *corev1.Pod) []corev1.EndpointPor
 	return ports
 }
 
-// addresses counts all addresses of subsets.
+// countAddresses returns the numbers of ready and not ready addresses in subsets.
 func addresses(subsets []corev1.EndpointSubset) (ready, notReady int) {
 	for i := range subsets {
 		ready += len(subsets[i].Addresses)
@@ -160,8 +161,8 @@ func addresses(subsets []corev1.EndpointSubset) (ready, notReady int) {
 	return ready, notReady
 }
 
-// Truncate cuts subsets to 1000 addresses, each in proportion, those that are not ready first; it reports whether there
-// were more. It changes what it is given.
+// Truncate shrinks subsets proportionally to a total of 1000 addresses, dropping not ready addresses first. It modifies
+// subsets in place and reports whether it dropped any.
 func Truncate(subsets []corev1.EndpointSubset) bool {
 	ready, notReady := addresses(subsets)
 	if ready+notReady <= maxCapacity {
@@ -183,7 +184,7 @@ func Truncate(subsets []corev1.EndpointSubset) bool {
 	left := room
 	for i := range subsets {
 		list := of(&subsets[i])
-		share := min((len(*list)*room+total-1)/total, left) // rounded up
+		share := min((len(*list)*room+total-1)/total, left) // round up
 		*list = (*list)[:min(share, len(*list))]
 		left -= len(*list)
 	}

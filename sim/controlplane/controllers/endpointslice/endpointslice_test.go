@@ -55,7 +55,7 @@ func pods(from, to int) (list []*corev1.Pod) {
 	return list
 }
 
-// apply does to slices what a change says, as an API server would.
+// applyChange returns the slices that result from applying c, as an API server would.
 func apply(existing []*discoveryv1.EndpointSlice, c Change, next *int) []*discoveryv1.EndpointSlice {
 	named := func(s *discoveryv1.EndpointSlice) func(*discoveryv1.EndpointSlice) bool {
 		return func(other *discoveryv1.EndpointSlice) bool { return other.Name == s.Name }
@@ -82,8 +82,8 @@ func sizes(list []*discoveryv1.EndpointSlice) (sizes []int) {
 	return sizes
 }
 
-// New endpoints go into slices that change anyway, then into the one that they fill best, and only then into new ones;
-// slices are not evened out when endpoints leave.
+// New endpoints go first into slices that are being updated anyway, then into the slice that they fill best, and only
+// then into new slices. Slices are not rebalanced when endpoints are removed.
 func TestAsFewSlicesAsPossibleChange(t *testing.T) {
 	r := reconciler(36, 100)
 	service := testService(intstr.FromInt32(80))
@@ -108,7 +108,7 @@ func TestAsFewSlicesAsPossibleChange(t *testing.T) {
 	assert.Empty(t, slices.Concat(c.Create, c.Update, c.Delete))
 }
 
-// Pods that have different numbers for a named port are in different slices.
+// Pods that resolve a named port to different numbers are put in different slices.
 func TestNamedPortsDivideSlices(t *testing.T) {
 	r, service := reconciler(36, 100), testService(intstr.FromString("http"))
 	list := []*corev1.Pod{testPod(1, 8080, true), testPod(2, 9090, true), testPod(3, 8080, true)}
@@ -120,7 +120,7 @@ func TestNamedPortsDivideSlices(t *testing.T) {
 	require.Len(t, subsets, 2)
 }
 
-// A pod whose Node is gone is left out from v1.25 on; before, nothing was written for its Service any more.
+// Since v1.25, a pod whose Node is missing is skipped. Before that, it blocked all updates for its Service.
 func TestPodsOfAMissingNode(t *testing.T) {
 	lost := testPod(2, 80, true)
 	lost.Spec.NodeName = "gone"
@@ -133,7 +133,7 @@ func TestPodsOfAMissingNode(t *testing.T) {
 	require.Empty(t, c.Create)
 }
 
-// Terminating pods are endpoints from v1.22 on, and never ready ones.
+// Since v1.22, terminating pods are listed as endpoints, but never as ready.
 func TestTerminatingPods(t *testing.T) {
 	pod, service := testPod(1, 80, true), testService(intstr.FromInt32(80))
 	pod.DeletionTimestamp = &metav1.Time{}
@@ -144,7 +144,7 @@ func TestTerminatingPods(t *testing.T) {
 	assert.Empty(t, c.Create[0].Endpoints)
 }
 
-// Endpoints have 1000 addresses at most, those that are not ready go first; up to v1.21 they had all.
+// Endpoints are limited to 1000 addresses, and not ready addresses are dropped first. Up to v1.21 there was no limit.
 func TestEndpointsAreTruncated(t *testing.T) {
 	service, list := testService(intstr.FromInt32(80)), pods(0, 990)
 	for i := 990; i < 1040; i++ {
@@ -157,7 +157,7 @@ func TestEndpointsAreTruncated(t *testing.T) {
 	assert.False(t, Truncate(subsets))
 }
 
-// To look at what has changed alone comes to the same as to look at all pods.
+// Reconciling only the changed pods gives the same result as reconciling all pods.
 func TestChangesAloneLeadToTheSameEndpoints(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := reconciler(36, 3)
@@ -181,7 +181,7 @@ func TestChangesAloneLeadToTheSameEndpoints(t *testing.T) {
 			require.NoError(t, err)
 			slicesNow = apply(slicesNow, c, &next)
 			whole := []*corev1.Pod{}
-			for _, pod := range all { // any order: sorted where it matters
+			for _, pod := range all { // any order: results are sorted before they are compared
 				whole = append(whole, pod)
 			}
 			if amended, ok := Amend(r.Release, service, Pods{List: list, Changed: changed}, subsets); ok {

@@ -13,19 +13,19 @@ import (
 )
 
 // Models the reconciler of mirrored Endpoints (pkg/controller/endpointslicemirroring/reconciler.go and utils.go,
-// v1.36): a slice for each subset and kind of address.
+// v1.36): one slice per subset and address type.
 
-// Skipped counts addresses that are not mirrored.
+// Skipped counts the addresses that were not mirrored, by reason.
 type Skipped struct{ Invalid, TooMany int }
 
-// mirrored is a slice as a subset asks for it.
+// desiredMirror is a slice that mirroring should produce, with its address type and ports as key.
 type mirrored struct {
 	key   string
 	slice *discoveryv1.EndpointSlice
 }
 
-// Mirror returns what is to be done so that slices say what people have written into an Endpoints object. limit is how
-// many addresses of a subset are taken.
+// Mirror returns the changes that make the existing slices mirror a user-managed Endpoints object. limit is the maximum
+// number of addresses mirrored per subset.
 func Mirror(endpoints *corev1.Endpoints, existing []*discoveryv1.EndpointSlice, controller string,
 	limit int) (Change, Skipped) {
 	wanted, skipped := mirror(endpoints, controller, limit)
@@ -64,11 +64,11 @@ func mirrorKey(s *discoveryv1.EndpointSlice) string {
 	return string(s.AddressType) + "/" + portKey(s.Ports)
 }
 
-// mirror returns the slices that an Endpoints object asks for.
+// desiredMirrors returns the slices that should mirror an Endpoints object.
 func mirror(endpoints *corev1.Endpoints, controller string, limit int) (wanted []mirrored, skipped Skipped) {
 	for i := range endpoints.Subsets {
 		subset, taken := &endpoints.Subsets[i], 0
-		places := map[discoveryv1.AddressType]int{} // in wanted
+		places := map[discoveryv1.AddressType]int{} // index in wanted of the slice for each address type
 		take := func(address *corev1.EndpointAddress, ready bool) {
 			ip, err := netip.ParseAddr(address.IP)
 			switch {
@@ -112,7 +112,7 @@ func mirror(endpoints *corev1.Endpoints, controller string, limit int) (wanted [
 	return wanted, skipped
 }
 
-// newMirror returns a slice for addresses of a subset, without endpoints.
+// newMirror returns an empty slice for the addresses of one type in a subset.
 func newMirror(endpoints *corev1.Endpoints, subset *corev1.EndpointSubset, controller string,
 	kind discoveryv1.AddressType) *discoveryv1.EndpointSlice {
 	owner := metav1.NewControllerRef(endpoints, schema.GroupVersionKind{Version: "v1", Kind: "Endpoints"})

@@ -13,7 +13,7 @@ import (
 	"k8s.io/utils/dump"
 )
 
-// findPort returns the number of the port of a pod that a Service's port leads to, 0 if it has none (FindPort).
+// findPort returns the pod's port number that a Service port targets, or 0 if there is none (FindPort).
 func findPort(pod *corev1.Pod, port *corev1.ServicePort) int32 {
 	if port.TargetPort.Type == intstr.Int {
 		return port.TargetPort.IntVal
@@ -31,7 +31,7 @@ func findPort(pod *corev1.Pod, port *corev1.ServicePort) int32 {
 			return number
 		}
 	}
-	for i := range pod.Spec.InitContainers { // sidecars
+	for i := range pod.Spec.InitContainers { // sidecar containers can also expose ports
 		c := &pod.Spec.InitContainers[i]
 		if c.RestartPolicy == nil || *c.RestartPolicy != corev1.ContainerRestartPolicyAlways {
 			continue
@@ -43,7 +43,7 @@ func findPort(pod *corev1.Pod, port *corev1.ServicePort) int32 {
 	return 0
 }
 
-// portsOf returns the ports of a Service as a pod serves them, in the order in which slices have them: by hash.
+// portsOf returns the Service's ports as resolved for pod, sorted by hash as in an EndpointSlice.
 func portsOf(service *corev1.Service, pod *corev1.Pod) []discoveryv1.EndpointPort {
 	ports := []discoveryv1.EndpointPort{}
 	for i := range service.Spec.Ports {
@@ -58,21 +58,22 @@ func portsOf(service *corev1.Service, pod *corev1.Pod) []discoveryv1.EndpointPor
 	return ports
 }
 
-// hasNamedPorts reports whether the pods decide about a Service's ports.
+// hasNamedPorts reports whether any targetPort of the Service is a name, whose number depends on the pod.
 func hasNamedPorts(service *corev1.Service) bool {
 	return slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool {
 		return p.TargetPort.Type == intstr.String
 	})
 }
 
-// sortByHash sorts as upstream does what has no order of its own (pkg/util/hash DeepHashObject, FNV-128a, v1.36).
+// sortByHash sorts list by the hash of its elements, as upstream does for values with no natural order (pkg/util/hash
+// DeepHashObject, FNV-128a, v1.36).
 func sortByHash[T any](list []T) {
 	if len(list) < 2 {
 		return
 	}
 	hash := func(x T) string {
 		hasher := fnv.New128a()
-		_, _ = hasher.Write([]byte(dump.ForHash(x))) // cannot fail: a hash
+		_, _ = hasher.Write([]byte(dump.ForHash(x))) // writing to a hash never fails
 		return hex.EncodeToString(hasher.Sum(nil))
 	}
 	type hashed struct {
@@ -89,7 +90,7 @@ func sortByHash[T any](list []T) {
 	}
 }
 
-// portKey is the same for the same set of ports, in any order.
+// portKey returns a key that identifies a set of ports regardless of their order.
 func portKey(ports []discoveryv1.EndpointPort) string {
 	keys := make([]string, len(ports))
 	for i := range ports {

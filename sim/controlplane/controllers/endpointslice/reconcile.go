@@ -17,27 +17,26 @@ import (
 )
 
 // Models the reconciler of EndpointSlices (staging/src/k8s.io/endpointslice/reconciler.go and utils.go, v0.36, and
-// K@1.20, K@1.24:pkg/controller/endpointslice): the endpoints, their distribution over slices, labels, the placeholder.
-// Leaves out: topology hints, trafficDistribution, other addresses than those of IPv4.
+// K@1.20, K@1.24:pkg/controller/endpointslice): the endpoints, their distribution over slices, labels, and the
+// placeholder slice. Leaves out: topology hints, trafficDistribution, addresses other than IPv4.
 
-// Reconciler knows what is the same for all Services.
+// Reconciler computes EndpointSlice changes. Its fields are the settings shared by all Services.
 type Reconciler struct {
 	Release    *api.Release
-	Controller string // the value of the label endpointslice.kubernetes.io/managed-by
-	Max        int    // endpoints in a slice
+	Controller string // value of the endpointslice.kubernetes.io/managed-by label
+	Max        int    // maximum number of endpoints per slice
 	Node       func(name string) *corev1.Node
 }
 
-// Pods are the pods that a Service selects: all of them, or, where the slices were right before, those that have
-// changed since. Of a thousand pods that become ready one by one each then costs what one costs.
+// Pods holds the pods that a Service selects: either all of them or, if the slices were up to date before, only those
+// that have changed. The incremental form keeps each sync cheap when thousands of pods become ready one by one.
 type Pods struct {
 	List []*corev1.Pod
-	// Changed, unless it is nil, has the names of all pods that have changed; of those that are not in List nothing is
-	// left to be said.
+	// Changed, if not nil, holds the names of all changed pods. A changed pod that is not in List is no longer selected.
 	Changed map[string]time.Time
 }
 
-// untouched reports whether an endpoint stands as it is.
+// isUnchanged reports whether the pod behind e is known not to have changed.
 func (p *Pods) untouched(e *discoveryv1.Endpoint) bool {
 	if p.Changed == nil || e.TargetRef == nil {
 		return false
@@ -46,23 +45,23 @@ func (p *Pods) untouched(e *discoveryv1.Endpoint) bool {
 	return !changed
 }
 
-// Change is what is to be done to slices. Those to be made have no name yet.
+// Change lists the EndpointSlices to create, update and delete. The slices to create have no name yet.
 type Change struct{ Create, Update, Delete []*discoveryv1.EndpointSlice }
 
-// identity is what makes two endpoints the same one (util/endpointset.go endpointHashObj).
+// endpointKey holds the fields that identify an endpoint (util/endpointset.go endpointHashObj).
 type identity struct{ address, hostname, name string }
 
-// group is the endpoints with one set of ports.
+// portGroup holds the desired endpoints that share one set of ports.
 type group struct {
 	ports     []discoveryv1.EndpointPort
 	endpoints []discoveryv1.Endpoint
-	missing   map[identity]int // those that no slice has yet, by their place in endpoints
-	next      int              // before it nothing is missing
+	missing   map[identity]int // endpoints not yet assigned to a slice, with their index in endpoints
+	next      int              // all endpoints before this index are assigned
 	pods      *Pods
 }
 
-// Reconcile returns what is to be done so that the slices of a Service say what its pods are. An error is about pods
-// that are left out; the change holds for the others, unless the release does nothing then (Change is empty).
+// Reconcile returns the changes that make a Service's slices match its pods. An error describes pods that were skipped.
+// The Change still covers the other pods, except in releases that give up on such an error, where it is empty.
 func (r *Reconciler) Reconcile(service *corev1.Service, pods Pods,
 	existing []*discoveryv1.EndpointSlice) (Change, error) {
 	var c Change
@@ -87,7 +86,7 @@ func (r *Reconciler) Reconcile(service *corev1.Service, pods Pods,
 			c.Delete = append(c.Delete, slice)
 		}
 	}
-	if len(c.Delete) == len(existing) && len(c.Create) == 0 { // there is always one
+	if len(c.Delete) == len(existing) && len(c.Create) == 0 { // a Service always has at least a placeholder slice
 		placeholder := r.newSlice(service, []discoveryv1.EndpointPort{})
 		if len(c.Delete) == 1 && isPlaceholder(c.Delete[0], placeholder) {
 			c.Delete = nil
@@ -105,7 +104,7 @@ func (c *Change) add(other Change) {
 	c.Delete = append(c.Delete, other.Delete...)
 }
 
-// recycle writes what would be new slices into those that would be deleted.
+// recycle turns pairs of a slice creation and a slice deletion into single updates.
 func (c *Change) recycle(service *corev1.Service) {
 	for i := 0; i < len(c.Delete) && len(c.Create) > 0; {
 		old, last := c.Delete[i], len(c.Create)-1
@@ -120,7 +119,7 @@ func (c *Change) recycle(service *corev1.Service) {
 	}
 }
 
-// group finds the endpoints that there should be, by their ports.
+// groupByPorts computes the desired endpoints and groups them by their ports.
 func (r *Reconciler) group(service *corev1.Service, pods *Pods, existing []*discoveryv1.EndpointSlice) (groups []*group,
 	keys []string, err error) {
 	with := func(ports []discoveryv1.EndpointPort) *group {
@@ -134,7 +133,7 @@ func (r *Reconciler) group(service *corev1.Service, pods *Pods, existing []*disc
 	}
 	if pods.Changed != nil {
 		for _, slice := range existing {
-			if len(slice.Endpoints) > 0 { // some may be untouched
+			if len(slice.Endpoints) > 0 { // keep the group, since the slice may have unchanged endpoints
 				with(slice.Ports)
 			}
 		}
@@ -163,7 +162,8 @@ func (r *Reconciler) group(service *corev1.Service, pods *Pods, existing []*disc
 	return groups, keys, errors.Join(skipped...)
 }
 
-// IsEndpoint reports whether a pod that a Service selects is an endpoint of it (ShouldPodBeInEndpoints).
+// IsEndpoint reports whether a selected pod belongs in a Service's endpoints. terminating says whether to include
+// terminating pods (ShouldPodBeInEndpoints).
 func IsEndpoint(release *api.Release, pod *corev1.Pod, terminating bool) bool {
 	ended := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 	if !release.EndpointsDropEnded {
@@ -178,7 +178,7 @@ func IsEndpoint(release *api.Release, pod *corev1.Pod, terminating bool) bool {
 	return !ended && pod.Status.PodIP != "" && (terminating || pod.DeletionTimestamp == nil)
 }
 
-// endpointParts is what an endpoint points to: one piece of memory for all.
+// endpointParts holds the values that an Endpoint points to, so that they take a single allocation.
 type endpointParts struct {
 	ready, serving, terminating bool
 	address                     [1]string
@@ -209,12 +209,12 @@ func (r *Reconciler) endpoint(service *corev1.Service, pod *corev1.Pod, node *co
 	return e
 }
 
-// hasHostname reports whether the pod has a name of its own below the Service's.
+// hasHostname reports whether the pod has its own DNS name under the Service's domain.
 func hasHostname(pod *corev1.Pod, service *corev1.Service) bool {
 	return pod.Spec.Hostname != "" && pod.Spec.Subdomain == service.Name
 }
 
-// isReady reports whether the condition Ready of a pod is True.
+// isReady reports whether the pod's Ready condition is True.
 func isReady(pod *corev1.Pod) bool {
 	for i := range pod.Status.Conditions {
 		if c := &pod.Status.Conditions[i]; c.Type == corev1.PodReady {
@@ -238,7 +238,8 @@ func identityOf(e *discoveryv1.Endpoint) identity {
 	return id
 }
 
-// take returns the wanted state of an endpoint that a slice has; false: it is not wanted, or in another slice already.
+// take marks an existing endpoint as assigned and returns its desired state. It returns false if the endpoint is not
+// needed or is already in another slice.
 func (g *group) take(e *discoveryv1.Endpoint) (discoveryv1.Endpoint, bool) {
 	id := identityOf(e)
 	i, ok := g.missing[id]
@@ -249,7 +250,7 @@ func (g *group) take(e *discoveryv1.Endpoint) (discoveryv1.Endpoint, bool) {
 	return g.endpoints[i], true
 }
 
-// fill moves missing endpoints into a slice until it is full.
+// fill adds unassigned endpoints to slice until it has limit endpoints.
 func (g *group) fill(slice *discoveryv1.EndpointSlice, limit int) {
 	for ; len(g.missing) > 0 && len(slice.Endpoints) < limit; g.next++ {
 		id := identityOf(&g.endpoints[g.next])
@@ -260,9 +261,9 @@ func (g *group) fill(slice *discoveryv1.EndpointSlice, limit int) {
 	}
 }
 
-// place deals the endpoints of a group to its slices (reconcileByPortMapping): those that have a slice stay in it; new
-// ones go into slices that change anyway, the fullest first; what is left then goes into the one slice that it fills
-// best, or into new ones.
+// distribute assigns a group's endpoints to slices (reconcileByPortMapping). Existing endpoints stay in their slices.
+// New ones go first into slices that must be updated anyway, fullest first, then into the unchanged slice that they
+// fill best, or else into new slices.
 func (r *Reconciler) place(service *corev1.Service, g *group, existing []*discoveryv1.EndpointSlice) Change {
 	var c Change
 	var unchanged []*discoveryv1.EndpointSlice
@@ -306,7 +307,8 @@ func (r *Reconciler) place(service *corev1.Service, g *group, existing []*discov
 	return c
 }
 
-// keep returns the endpoints of a slice that are still wanted, as they should be now, and whether that is a change.
+// retainEndpoints returns the updated endpoints of slice that are still needed, and reports whether they differ from
+// the current ones.
 func (g *group) keep(slice *discoveryv1.EndpointSlice) (kept []discoveryv1.Endpoint, changed bool) {
 	first := slices.IndexFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return !g.pods.untouched(&e) })
 	if first < 0 {
@@ -324,7 +326,7 @@ func (g *group) keep(slice *discoveryv1.EndpointSlice) (kept []discoveryv1.Endpo
 	return kept, changed || len(kept) != len(slice.Endpoints)
 }
 
-// same compares what identity leaves out (EndpointsEqualBeyondHash).
+// equalBeyondKey compares the fields of two endpoints that are not part of endpointKey (EndpointsEqualBeyondHash).
 func same(a, b *discoveryv1.Endpoint) bool {
 	return ptr.Equal(a.NodeName, b.NodeName) && ptr.Equal(a.Zone, b.Zone) &&
 		ptr.Equal(a.Conditions.Ready, b.Conditions.Ready) && ptr.Equal(a.Conditions.Serving, b.Conditions.Serving) &&
@@ -332,8 +334,8 @@ func same(a, b *discoveryv1.Endpoint) bool {
 		b.TargetRef != nil && a.TargetRef.UID == b.TargetRef.UID
 }
 
-// closestToFull returns which slice has the least room left when it gets n more endpoints, -1 if none has room for
-// them (getSliceToFill).
+// closestToFull returns the index of the slice that would be fullest after adding n endpoints, or -1 if none has room
+// (getSliceToFill).
 func closestToFull(list []*discoveryv1.EndpointSlice, n, limit int) int {
 	best, least := -1, limit
 	for i, slice := range list {
@@ -344,7 +346,7 @@ func closestToFull(list []*discoveryv1.EndpointSlice, n, limit int) int {
 	return best
 }
 
-// OwnedBy reports whether a slice belongs to this Service, and not to one before it that had its name.
+// OwnedBy reports whether slice is owned by service, rather than by an earlier Service with the same name.
 func OwnedBy(slice *discoveryv1.EndpointSlice, service *corev1.Service) bool {
 	return slices.ContainsFunc(slice.OwnerReferences, func(o metav1.OwnerReference) bool {
 		return o.UID == service.UID && o.Kind == "Service" && o.APIVersion == "v1"
@@ -360,10 +362,10 @@ func (r *Reconciler) newSlice(service *corev1.Service, ports []discoveryv1.Endpo
 	return slice
 }
 
-// reserved are the labels of slices that are not the Service's.
+// reservedLabels lists the slice labels that are set by the controller and not copied from the Service.
 var reserved = [...]string{discoveryv1.LabelServiceName, discoveryv1.LabelManagedBy, corev1.IsHeadlessService}
 
-// labels returns what labels a slice should have, and whether those that it has from its Service differ.
+// labels returns the desired labels of slice, and whether the labels copied from its Service need updating.
 func (r *Reconciler) labels(service *corev1.Service, slice *discoveryv1.EndpointSlice) (map[string]string, bool) {
 	labels, has := map[string]string{}, maps.Clone(slice.Labels)
 	maps.Copy(labels, service.Labels)
@@ -379,12 +381,12 @@ func (r *Reconciler) labels(service *corev1.Service, slice *discoveryv1.Endpoint
 	return labels, differ
 }
 
-// IsHeadless reports whether a Service has no address of its own.
+// IsHeadless reports whether a Service has no cluster IP.
 func IsHeadless(service *corev1.Service) bool {
 	return service.Spec.ClusterIP == corev1.ClusterIPNone || service.Spec.ClusterIP == ""
 }
 
-// isPlaceholder reports whether a slice is what stands for a Service without endpoints.
+// isPlaceholder reports whether slice matches the empty placeholder slice of a Service without endpoints.
 func isPlaceholder(slice, placeholder *discoveryv1.EndpointSlice) bool {
 	return len(slice.Endpoints)+len(slice.Ports) == 0 && maps.Equal(slice.Labels, placeholder.Labels)
 }

@@ -10,9 +10,9 @@ import (
 )
 
 // Models the EndpointSliceTracker (staging/src/k8s.io/endpointslice/util/endpointslice_tracker.go, v0.36): a record of
-// the controller's own writes, so that it notices when its informer is behind, and when others have changed a slice.
+// the controller's own writes, with which it detects a stale informer cache and changes by other clients.
 
-// deletionExpected stands for a slice that was deleted and may still be in the informer.
+// deletionExpected is the generation recorded for a deleted slice that may still be in the informer's cache.
 const deletionExpected = -1
 
 // Tracker remembers the generations of the slices that a controller wrote, by Service.
@@ -20,10 +20,10 @@ type Tracker struct {
 	generations map[api.Key]map[types.UID]int64
 }
 
-// NewTracker returns one that knows nothing.
+// NewTracker returns an empty Tracker.
 func NewTracker() *Tracker { return &Tracker{generations: map[api.Key]map[types.UID]int64{}} }
 
-// ServiceOf returns the Service that a slice belongs to by its label.
+// ServiceOf returns the key of the Service named by the slice's service-name label.
 func ServiceOf(slice *discoveryv1.EndpointSlice) api.Key {
 	return api.Key{Namespace: slice.Namespace, Name: slice.Labels[discoveryv1.LabelServiceName]}
 }
@@ -36,25 +36,25 @@ func (t *Tracker) note(slice *discoveryv1.EndpointSlice, generation int64) {
 	t.generations[service][slice.UID] = generation
 }
 
-// Update notes a slice as it was written.
+// Update records the generation of a slice that the controller has written.
 func (t *Tracker) Update(slice *discoveryv1.EndpointSlice) { t.note(slice, slice.Generation) }
 
-// ExpectDeletion notes that a slice was deleted.
+// ExpectDeletion records that the controller has deleted a slice.
 func (t *Tracker) ExpectDeletion(slice *discoveryv1.EndpointSlice) { t.note(slice, deletionExpected) }
 
-// Has reports whether the slice is known.
+// Has reports whether the slice is tracked.
 func (t *Tracker) Has(slice *discoveryv1.EndpointSlice) bool {
 	_, known := t.generations[ServiceOf(slice)][slice.UID]
 	return known
 }
 
-// ShouldSync reports whether the slice is not as it was written, but unknown or newer.
+// ShouldSync reports whether the slice is untracked or newer than the controller's last write.
 func (t *Tracker) ShouldSync(slice *discoveryv1.EndpointSlice) bool {
 	generation, known := t.generations[ServiceOf(slice)][slice.UID]
 	return !known || slice.Generation > generation
 }
 
-// Stale reports whether these slices of a Service, which are all that an informer has, are older than what was written.
+// Stale reports whether list, which holds all cached slices of a Service, does not yet reflect the controller's writes.
 func (t *Tracker) Stale(service api.Key, list []*discoveryv1.EndpointSlice) bool {
 	written := t.generations[service]
 	if written == nil {
@@ -70,7 +70,7 @@ func (t *Tracker) Stale(service api.Key, list []*discoveryv1.EndpointSlice) bool
 			found++
 		}
 	}
-	for _, generation := range written { // any order: counted
+	for _, generation := range written { // any order: the entries are only counted
 		if generation != deletionExpected {
 			found--
 		}
@@ -78,12 +78,12 @@ func (t *Tracker) Stale(service api.Key, list []*discoveryv1.EndpointSlice) bool
 	return found < 0
 }
 
-// Wrote reports whether all these slices are as they were written.
+// Wrote reports whether no slice in list is untracked or newer than the controller's last write.
 func (t *Tracker) Wrote(list []*discoveryv1.EndpointSlice) bool {
 	return !slices.ContainsFunc(list, t.ShouldSync)
 }
 
-// HandleDeletion forgets a slice that is gone; it reports whether that was expected.
+// HandleDeletion stops tracking a deleted slice and reports whether the deletion was expected.
 func (t *Tracker) HandleDeletion(slice *discoveryv1.EndpointSlice) bool {
 	written := t.generations[ServiceOf(slice)]
 	generation, known := written[slice.UID]
@@ -91,5 +91,5 @@ func (t *Tracker) HandleDeletion(slice *discoveryv1.EndpointSlice) bool {
 	return !known || generation == deletionExpected
 }
 
-// DeleteService forgets a Service.
+// DeleteService stops tracking the slices of a Service.
 func (t *Tracker) DeleteService(service api.Key) { delete(t.generations, service) }

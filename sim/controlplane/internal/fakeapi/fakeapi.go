@@ -1,11 +1,12 @@
-// Package fakeapi is an API server reduced to what tests of its clients need: storage with resourceVersions and
-// conflicts, watches, selectors, graceful deletion.
+// Package fakeapi is a minimal API server for testing API clients. It provides storage with resource versions and
+// conflicts, watches, selectors and graceful deletion.
 //
-// It leaves out etcd, connections, admission, validation and everything that a test does not ask for.
+// It leaves out etcd, connections, admission, validation and anything else that the tests do not need.
 //
-// What always holds: a write gets the next revision and is told to all watches in order; an answer takes one Latency.
+// Invariants: each write gets the next revision and is sent to all watches in order; every request and every response
+// is delayed by Latency.
 //
-// It is driven by callbacks of the scope that it is made with.
+// It is driven by callbacks in each client's scope.
 //
 // Start reading at Server.Client, then Server.handle.
 package fakeapi
@@ -27,21 +28,21 @@ import (
 	"ksim/sim/api"
 )
 
-// Server is the API server of a test.
+// Server is a fake API server for tests.
 type Server struct {
 	Kernel   *sim.Kernel
 	Revision int64
 	Latency  time.Duration
-	// Fail, when set, is asked before each request; an error is its answer.
+	// Fail, if set, is called before each request. If it returns an error, the request fails with that error.
 	Fail func(*api.Request) error
-	// Hang, when set, is asked before each request; true: it is never answered.
+	// Hang, if set, is called before each request. If it returns true, the request never gets a response.
 	Hang func(*api.Request) bool
-	// Writes are copies of all so far.
+	// Writes holds copies of all write requests received so far.
 	Writes []*api.Request
 
 	objects map[*api.Resource]map[api.Key]api.Object
 	history []change
-	oldest  int64 // watches from before get 410
+	oldest  int64 // watches from an earlier revision fail with 410 Gone
 	watches []*watch
 	names   int
 }
@@ -66,7 +67,7 @@ type client struct {
 	scope  *sim.Scope
 }
 
-// New makes an empty server.
+// New returns an empty server.
 func New(k *sim.Kernel) *Server {
 	return &Server{Kernel: k, Revision: 1, Latency: time.Millisecond, objects: map[*api.Resource]map[api.Key]api.Object{}}
 }
@@ -74,7 +75,7 @@ func New(k *sim.Kernel) *Server {
 // Client returns a client whose callbacks run in scope.
 func (s *Server) Client(scope *sim.Scope) api.Client { return &client{s, scope} }
 
-// note keeps a copy of a write: clients use the memory of an answered request again.
+// recordWrite appends a copy of r to Writes. It must copy, because clients reuse a request's memory after the response.
 func (s *Server) note(r *api.Request) {
 	kept := *r
 	if r.Object != nil {
@@ -83,7 +84,8 @@ func (s *Server) note(r *api.Request) {
 	s.Writes = append(s.Writes, &kept)
 }
 
-// Put stores an object as is, from outside; it keeps no rule but revisions.
+// Put stores a copy of obj directly, bypassing request handling, and returns the copy. It sets the resource version and
+// any missing UID or creation time.
 func (s *Server) Put(obj api.Object) api.Object {
 	r := api.ResourceOf(obj)
 	obj = obj.DeepCopyObject().(api.Object)
@@ -105,7 +107,7 @@ func (s *Server) Put(obj api.Object) api.Object {
 	return obj
 }
 
-// Remove removes an object from outside.
+// Remove deletes an object directly, bypassing finalizers and grace periods.
 func (s *Server) Remove(obj api.Object) {
 	r := api.ResourceOf(obj)
 	if old := s.of(r)[api.KeyOf(obj)]; old != nil {
@@ -113,7 +115,7 @@ func (s *Server) Remove(obj api.Object) {
 	}
 }
 
-// Get returns a stored object, nil if there is none.
+// Get returns a stored object, or nil if it does not exist.
 func (s *Server) Get(r *api.Resource, namespace, name string) api.Object {
 	if obj := s.of(r)[api.Key{Namespace: namespace, Name: name}]; obj != nil {
 		return obj
@@ -121,7 +123,7 @@ func (s *Server) Get(r *api.Resource, namespace, name string) api.Object {
 	return nil
 }
 
-// List returns the stored objects of a resource by name.
+// List returns the stored objects of a resource, sorted by namespace and name.
 func (s *Server) List(r *api.Resource) []api.Object {
 	var list []api.Object
 	for _, obj := range s.of(r) { // any order: sorted below
@@ -136,10 +138,10 @@ func (s *Server) List(r *api.Resource) []api.Object {
 	return list
 }
 
-// Forget makes watches from versions before now fail with 410.
+// Compact discards the watch history, so that watches from earlier revisions fail with 410 Gone.
 func (s *Server) Forget() { s.oldest, s.history = s.Revision, nil }
 
-// BreakWatches ends all watches with an error.
+// BreakWatches terminates all watches with err.
 func (s *Server) BreakWatches(err error) {
 	watches := s.watches
 	s.watches = nil
@@ -388,9 +390,9 @@ func (s *Server) patch(r *api.Request, old api.Object) (*api.Response, error) {
 	return s.update(r, obj, old)
 }
 
-// mergeInto is a JSON merge patch; strategic merge patches of scalars mean the same.
+// mergeInto applies a JSON merge patch to target. For scalar fields, a strategic merge patch is equivalent.
 func mergeInto(target, change map[string]any) {
-	for key, value := range change { // any order: each key is its own
+	for key, value := range change { // any order: each key is merged independently
 		inner, isMap := value.(map[string]any)
 		into, wasMap := target[key].(map[string]any)
 		switch {

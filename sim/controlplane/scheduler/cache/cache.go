@@ -11,42 +11,42 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// Cache is the scheduler's picture of the cluster.
+// Cache is the scheduler's view of the cluster's nodes and pods.
 //
 // Models kube-scheduler's cache (pkg/scheduler/backend/cache, v1.36).
 type Cache struct {
 	features *fwk.Features
-	nodes    map[string]*fwk.NodeInfo // also of nodes that only pods tell of
+	nodes    map[string]*fwk.NodeInfo // includes nodes that are known only from their pods
 	pods     map[types.UID]*podState
 	tree     nodeTree
-	images   map[string]int // how many nodes have an image
+	images   map[string]int // number of nodes that have each image
 	counters counters
-	common   *fwk.Demands // of the pod that was read last
+	common   *fwk.Demands // demands of the most recently parsed pod, for sharing
 	slots    int
 	free     []int32
-	domains  map[string]*fwk.Domains // by topology key
+	domains  map[string]*fwk.Domains // cached topology domains, by topology key
 
-	list         []*fwk.NodeInfo // in the order of the tree
+	list         []*fwk.NodeInfo // all nodes, in nodeTree order
 	withAffinity []*fwk.NodeInfo
 	withAnti     []*fwk.NodeInfo
-	moved        bool // nodes have come, gone or changed their zone since list was made
-	stale        bool // the lists of those with affinity
+	moved        bool // nodes were added, removed or moved to another zone since list was built
+	stale        bool // the lists of nodes with affinity pods must be rebuilt
 }
 
 type podState struct {
-	info    *fwk.PodInfo // own, or the scheduling queue's
+	info    *fwk.PodInfo // points to ownInfo, or to the scheduling queue's PodInfo
 	own     fwk.PodInfo
 	node    string
 	assumed bool
 }
 
-// keep makes info the pod's own.
+// setInfo stores pod and demands in the podState's own PodInfo.
 func (s *podState) keep(pod *corev1.Pod, demands *fwk.Demands) {
 	s.own = fwk.PodInfo{Pod: pod, Demands: demands}
 	s.info = &s.own
 }
 
-// New makes an empty cache.
+// New returns an empty cache.
 func New(features *fwk.Features) *Cache {
 	return &Cache{features: features, nodes: map[string]*fwk.NodeInfo{}, pods: map[types.UID]*podState{},
 		images: map[string]int{}, tree: newNodeTree(), counters: newCounters(),
@@ -107,7 +107,7 @@ func (c *Cache) refresh() {
 	}
 }
 
-// arrange lays the nodes one after the other in the order in which they are walked over.
+// rebuildList rebuilds the node list, storing the NodeInfos contiguously in iteration order.
 func (c *Cache) arrange() {
 	names := c.tree.list()
 	infos := make([]fwk.NodeInfo, len(names))
@@ -122,7 +122,7 @@ func (c *Cache) arrange() {
 	}
 }
 
-// AddNode takes over a node; UpdateNode and AddNode are the same.
+// AddNode adds or updates a node.
 func (c *Cache) AddNode(node *corev1.Node) {
 	info := c.node(node.Name)
 	old := info.Node()
@@ -135,7 +135,7 @@ func (c *Cache) AddNode(node *corev1.Node) {
 	c.countImages(info, 1)
 }
 
-// RemoveNode forgets a node. Its pods stay until they are removed themselves.
+// RemoveNode removes a node. Its pods stay in the cache until they are removed too.
 func (c *Cache) RemoveNode(node *corev1.Node) {
 	info := c.nodes[node.Name]
 	if info == nil || info.Node() == nil {
@@ -150,7 +150,7 @@ func (c *Cache) RemoveNode(node *corev1.Node) {
 }
 
 func (c *Cache) countImages(info *fwk.NodeInfo, n int) {
-	for name := range info.Images { // any order: each counts for itself
+	for name := range info.Images { // any order: each image is counted independently
 		c.images[name] += n
 		if c.images[name] == 0 {
 			delete(c.images, name)
@@ -181,7 +181,7 @@ func (c *Cache) dropIfEmpty(name string, info *fwk.NodeInfo) {
 	}
 }
 
-// AssumePod counts a pod on the node that it is about to be bound to. The pod's own nodeName is still empty.
+// AssumePod counts a pod against the node that it is about to be bound to. The pod's spec.nodeName is still empty.
 func (c *Cache) AssumePod(info *fwk.PodInfo, node string) {
 	uid := info.Pod.UID
 	sim.Assert(c.pods[uid] == nil, "pod %s/%s is in the cache, so it cannot be assumed", info.Pod.Namespace, info.Pod.Name)
@@ -189,20 +189,20 @@ func (c *Cache) AssumePod(info *fwk.PodInfo, node string) {
 	c.put(info, node)
 }
 
-// ForgetPod takes an assumed pod back.
+// ForgetPod removes a pod if it is only assumed.
 func (c *Cache) ForgetPod(uid types.UID) {
 	if state := c.pods[uid]; state != nil && state.assumed {
 		c.take(uid, state)
 	}
 }
 
-// IsAssumed reports whether a pod is assumed and not yet seen to be bound.
+// IsAssumed reports whether a pod is assumed and its binding has not been observed yet.
 func (c *Cache) IsAssumed(uid types.UID) bool {
 	state := c.pods[uid]
 	return state != nil && state.assumed
 }
 
-// AssumedNode returns where a pod is assumed to run, "" if it is not.
+// AssumedNode returns the node that a pod is assumed to be on, or "" if it is not assumed.
 func (c *Cache) AssumedNode(uid types.UID) string {
 	if state := c.pods[uid]; state != nil && state.assumed {
 		return state.node
@@ -210,7 +210,7 @@ func (c *Cache) AssumedNode(uid types.UID) string {
 	return ""
 }
 
-// AddPod takes over a bound pod; it confirms one that was assumed.
+// AddPod adds or updates a bound pod. If the pod was assumed, this confirms it.
 func (c *Cache) AddPod(pod *corev1.Pod) {
 	state := c.pods[pod.UID]
 	switch {
@@ -219,7 +219,7 @@ func (c *Cache) AddPod(pod *corev1.Pod) {
 		state.keep(pod, c.PodInfo(pod).Demands)
 		c.pods[pod.UID] = state
 		c.put(state.info, state.node)
-	case state.node != pod.Spec.NodeName: // assumed on one node, bound to another by somebody else
+	case state.node != pod.Spec.NodeName: // the pod was assumed on one node but bound to another by a different client
 		c.take(pod.UID, state)
 		c.AddPod(pod)
 	default:
@@ -228,17 +228,17 @@ func (c *Cache) AddPod(pod *corev1.Pod) {
 	}
 }
 
-// UpdatePod takes over a newer version of a bound pod.
+// UpdatePod stores a newer version of a bound pod.
 func (c *Cache) UpdatePod(pod *corev1.Pod) { c.AddPod(pod) }
 
-// RemovePod forgets a pod.
+// RemovePod removes a pod from the cache.
 func (c *Cache) RemovePod(uid types.UID) {
 	if state := c.pods[uid]; state != nil {
 		c.take(uid, state)
 	}
 }
 
-// replace puts a newer version of a pod in the place of an older one.
+// replace replaces the cached version of a pod with a newer one.
 func (c *Cache) replace(state *podState, pod *corev1.Pod) {
 	old := state.info.Pod
 	if !sameDemands(old, pod) {
@@ -250,8 +250,8 @@ func (c *Cache) replace(state *podState, pod *corev1.Pod) {
 	}
 	counts := !fwk.IsTerminating(old) != !fwk.IsTerminating(pod) || !api.SameLabels(old.Labels, pod.Labels)
 	before := state.info
-	if !counts && before == &state.own { // as mostly
-		state.own.Pod = pod // nobody keeps it from one event to the next
+	if !counts && before == &state.own { // the common case
+		state.own.Pod = pod // updating in place is safe, because nothing retains the PodInfo between events
 		return
 	}
 	node := c.nodes[state.node]
@@ -263,14 +263,15 @@ func (c *Cache) replace(state *podState, pod *corev1.Pod) {
 	node.ReplacePod(before, state.info)
 }
 
-// PodInfo reads a pod. What it asks for is mostly what the one before did: then they share it.
+// PodInfo parses a pod. It shares the Demands of the previously parsed pod if they are equal, which they usually are.
 func (c *Cache) PodInfo(pod *corev1.Pod) *fwk.PodInfo {
 	info := fwk.NewPodInfo(pod, c.features, c.common)
 	c.common = info.Demands
 	return info
 }
 
-// sameDemands reports whether two versions of a pod ask for the same: only in-place resizing can change that.
+// sameDemands reports whether two versions of a pod have the same resource requests. Only an in-place resize can change
+// them.
 func sameDemands(old, pod *corev1.Pod) bool {
 	return slices.EqualFunc(old.Spec.Containers, pod.Spec.Containers, func(a, b corev1.Container) bool {
 		return fwk.SameResources(a.Resources.Requests, b.Resources.Requests)
@@ -295,7 +296,8 @@ func (c *Cache) take(uid types.UID, state *podState) {
 	c.dropIfEmpty(state.node, node)
 }
 
-// affinityChanged notes that a node that had so many pods with affinity may belong to other lists now.
+// affinityChanged marks the affinity lists stale if node gained its first or lost its last pod with affinity or
+// anti-affinity. affinity and anti are the previous counts.
 func (c *Cache) affinityChanged(node *fwk.NodeInfo, affinity, anti int) {
 	if (affinity == 0) != (len(node.PodsWithAffinity) == 0) ||
 		(anti == 0) != (len(node.PodsWithRequiredAntiAffinity) == 0) {

@@ -46,7 +46,7 @@ func TestZonesTakeTurns(t *testing.T) {
 	assert.Equal(t, []string{"a1", "b1", "c1", "a2", "c2", "a3"}, names(c))
 	c.AddPod(pod("p", "a2", "web"))
 	c.RemoveNode(node("b1", "b"))
-	c.AddNode(node("a2", "c")) // it moves
+	c.AddNode(node("a2", "c")) // move a2 to zone c
 	assert.Equal(t, []string{"a1", "c1", "a3", "c2", "a2"}, names(c))
 	c.AddPod(pod("q", "a2", "web"))
 	assert.Equal(t, int64(200), c.Nodes()[4].Requested.MilliCPU, "its pods go with it")
@@ -66,11 +66,11 @@ func TestAssumedPodCountsUntilForgottenOrSeen(t *testing.T) {
 	c.AssumePod(info, "n1")
 	c.AddPod(pod("p", "n1", "web"))
 	assert.False(t, c.IsAssumed("p"))
-	c.ForgetPod("p") // too late
+	c.ForgetPod("p") // no effect, because the pod is no longer assumed
 	assert.Equal(t, int64(100), c.Node("n1").Requested.MilliCPU)
 	c.RemovePod("p")
 	c.AssumePod(info, "n1")
-	c.AddPod(pod("p", "n2", "web")) // somebody else bound it
+	c.AddPod(pod("p", "n2", "web")) // another client bound the pod to a different node
 	assert.Zero(t, c.Node("n1").Requested.MilliCPU)
 	assert.Equal(t, int64(100), c.Node("n2").Requested.MilliCPU)
 }
@@ -88,7 +88,7 @@ func TestPodsMayComeBeforeTheirNode(t *testing.T) {
 	assert.Empty(t, c.nodes)
 }
 
-// The tables of counted pods are those of a count from scratch, whatever comes, changes and goes.
+// The incremental pod counts match a full recount after any sequence of additions, updates and deletions.
 func TestCountersAgreeWithACount(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		c := New(fwk.FeaturesOf(api.ReleaseOf(36)))
@@ -126,7 +126,7 @@ func TestCountersAgreeWithACount(t *testing.T) {
 					table := c.CountPods("default", selector(app))
 					for _, n := range c.Nodes() {
 						want := 0
-						for _, p := range pods { // any order: a count
+						for _, p := range pods { // any order: matching pods are only counted
 							if p.Spec.NodeName == n.Name() && p.Labels["app"] == app && p.DeletionTimestamp == nil {
 								want++
 							}

@@ -6,13 +6,13 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// counters keep, for each selector that spreading has asked about, how many matching pods each node has, and bring
-// the tables up to date pod by pod. Upstream counts anew for every pod that it schedules, with all its cores: the
-// outcome is the same, and the cost here is that of what changes.
+// podCounters maintains, for each selector used for spreading, the number of matching pods on each node. Upstream
+// recounts in parallel for every pod that it schedules. Updating the counts incrementally gives the same result at a
+// lower cost.
 type counters struct {
 	byKey       map[counterKey]*podCounter
 	byNamespace map[string][]*podCounter
-	order       []*podCounter // oldest use first, roughly
+	order       []*podCounter // counters in creation order, for eviction
 	slots       int
 	zeros       []int32
 }
@@ -22,10 +22,11 @@ type counterKey struct{ namespace, selector string }
 type podCounter struct {
 	key    counterKey
 	match  func(map[string]string) bool
-	counts []int32 // by slot
+	counts []int32 // number of matching pods, indexed by NodeInfo.Slot
 }
 
-// countersMax bounds the memory. chosen: one for each of a thousand workloads.
+// maxCounters limits the number of cached counters, to bound memory use. A heuristic: one for each of about a thousand
+// workloads.
 const countersMax = 1024
 
 func newCounters() counters {
@@ -40,7 +41,7 @@ func (cs *counters) table(c *Cache, namespace string, selector fwk.Selector) []i
 	counter := cs.byKey[key]
 	if counter == nil {
 		counter = &podCounter{key: key, match: selector.Match, counts: make([]int32, cs.slots)}
-		for _, state := range c.pods { // any order: a sum
+		for _, state := range c.pods { // any order: matching pods are only counted
 			if counter.counted(state.info.Pod) {
 				counter.counts[c.nodes[state.node].Slot]++
 			}
@@ -71,7 +72,7 @@ func (cs *counters) drop(counter *podCounter) {
 	}
 }
 
-// counted reports whether a pod counts: it matches and is not being deleted.
+// matches reports whether pod matches the counter's namespace and selector and is not being deleted.
 func (counter *podCounter) counted(pod *corev1.Pod) bool {
 	return pod.Namespace == counter.key.namespace && !fwk.IsTerminating(pod) && counter.match(pod.Labels)
 }
@@ -84,7 +85,7 @@ func (cs *counters) count(pod *corev1.Pod, slot, n int32) {
 	}
 }
 
-// grow makes room for so many slots.
+// grow extends all count tables to the given number of slots.
 func (cs *counters) grow(slots int) {
 	if slots <= cs.slots {
 		return

@@ -1,15 +1,15 @@
-// Package cache models kube-scheduler's cache: the nodes with the pods on them, those included that were just assumed
-// to run there because their binding is under way.
+// Package cache models kube-scheduler's cache: the nodes and the pods on them, including pods that are assumed to be on
+// a node while their binding is in flight.
 //
-// It leaves out snapshots: a scheduling cycle happens at one instant of virtual time, so the cache itself is what it
-// sees. It also leaves out the expiry of assumed pods (durationToExpireAssumedPod is 0, never, in
+// It leaves out snapshots, because a scheduling cycle takes place at a single instant of virtual time and can read the
+// cache directly. It also leaves out the expiry of assumed pods (durationToExpireAssumedPod is 0, meaning never, in
 // pkg/scheduler/scheduler.go).
 //
-// What always holds: a pod counts on one node at most; an assumed pod counts until its binding is seen or it is
-// forgotten; nodes come in an order in which zones take turns, the same in every run; the tables of counted pods
-// agree with the pods.
+// Invariants: a pod counts against at most one node; an assumed pod counts until its binding is observed or it is
+// forgotten; nodes are listed in a deterministic order that interleaves zones; the per-selector pod counts match the
+// cached pods.
 //
-// It is driven by calls of the scheduler.
+// It is driven by calls from the scheduler.
 //
 // Start reading at Cache, then nodeTree, then podCounter.
 package cache

@@ -7,8 +7,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// Domains implements fwk.Handle. The table is made anew when a node has come, gone or got other labels, which is
-// seldom; pods are scheduled often.
+// Domains implements fwk.Handle. The result is cached until a node is added, removed or relabeled, which is rare
+// compared to scheduling a pod.
 func (c *Cache) Domains(key string) *fwk.Domains {
 	if d := c.domains[key]; d != nil {
 		return d
@@ -32,7 +32,7 @@ func (c *Cache) Domains(key string) *fwk.Domains {
 	return d
 }
 
-// nodeChanged forgets what depends on which nodes there are and on their labels.
+// nodeChanged invalidates the cached topology domains if a node was added, removed or relabeled.
 func (c *Cache) nodeChanged(old, node *corev1.Node) {
 	if old == nil || node == nil || !api.SameLabels(old.Labels, node.Labels) {
 		clear(c.domains)

@@ -6,18 +6,18 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// nodeTree keeps the names of nodes by zone, so that a scheduler which does not look at all nodes looks at all zones.
+// nodeTree groups node names by zone, so that a scheduler that examines only some nodes still covers all zones.
 //
 // Models kube-scheduler's nodeTree (pkg/scheduler/backend/cache/node_tree.go, v1.36).
 type nodeTree struct {
-	zones []string            // in the order of their first node
-	nodes map[string][]string // by zone, in the order of arrival
+	zones []string            // zone keys, in the order they were first seen
+	nodes map[string][]string // node names by zone, in insertion order
 	count int
 }
 
 func newNodeTree() nodeTree { return nodeTree{nodes: map[string][]string{}} }
 
-// zoneKey is region and zone (component-helpers node/topology GetZoneKey).
+// zoneKey returns a key made of the node's region and zone (component-helpers node/topology GetZoneKey).
 func zoneKey(node *corev1.Node) string {
 	region, zone := node.Labels[corev1.LabelTopologyRegion], node.Labels[corev1.LabelTopologyZone]
 	if region == "" && zone == "" {
@@ -26,7 +26,7 @@ func zoneKey(node *corev1.Node) string {
 	return region + ":\x00:" + zone
 }
 
-// update adds a node (old is nil) or moves it to its zone of now; it reports whether the order of nodes changed.
+// update adds a node (if old is nil) or moves it to its new zone. It reports whether the order of nodes changed.
 func (t *nodeTree) update(old, node *corev1.Node) bool {
 	if old != nil {
 		if zoneKey(old) == zoneKey(node) {
@@ -58,7 +58,7 @@ func (t *nodeTree) remove(node *corev1.Node) {
 	t.zones = slices.DeleteFunc(t.zones, func(z string) bool { return z == zone })
 }
 
-// list returns all names, one of each zone in turn.
+// list returns all node names, taking one from each zone in round-robin order.
 func (t *nodeTree) list() []string {
 	names := make([]string, 0, t.count)
 	for i := 0; len(names) < t.count; i++ {

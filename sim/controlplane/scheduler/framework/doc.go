@@ -1,13 +1,13 @@
-// Package framework models the scheduling framework of kube-scheduler: what it knows of pods and nodes, the extension
-// points that plugins hang on, cluster events with their queueing hints, and the running of all plugins for one pod.
+// Package framework models kube-scheduler's scheduling framework: its representation of pods and nodes, the plugin
+// extension points, cluster events and their queueing hints, and running all plugins for a pod.
 //
-// It leaves out extenders, profiles besides default-scheduler, pod groups, and the permit and pre-bind points, which no
-// default plugin of the model needs.
+// It leaves out extenders, profiles other than default-scheduler, pod groups, and the Permit and PreBind extension
+// points.
 //
-// What always holds: plugins see one state of the cluster during a cycle; the order of nodes, plugins and reasons is
-// the same in every run; scores are whole numbers from 0 to 100 after normalising; nothing here waits.
+// Invariants: plugins see a single state of the cluster during a cycle; the order of nodes, plugins and reasons is
+// deterministic; normalized scores are integers from 0 to 100; nothing in this package blocks.
 //
-// It is driven by calls of the scheduler.
+// It is driven by calls from the scheduler.
 //
 // Start reading at Plugin and its extension points, then Framework.RunFilterPluginsWithNominatedPods, then NodeInfo.
 package framework

@@ -11,10 +11,10 @@ import (
 // Models cluster events and queueing hints (pkg/scheduler/framework/events.go, k8s.io/kube-scheduler
 // framework/types.go, v1.36).
 
-// ActionType says what happened to a resource; several are or-ed together in what a plugin registers.
+// ActionType is a bit set that describes what happened to a resource. A plugin can register several actions at once.
 type ActionType uint32
 
-// The actions, and sums of them.
+// The action types and their combinations.
 const (
 	Add ActionType = 1 << iota
 	Delete
@@ -26,7 +26,7 @@ const (
 	UpdatePodLabel
 	UpdatePodToleration
 	UpdatePodSchedulingGatesEliminated
-	updateOther // an update that is none of the above
+	updateOther // any other kind of update
 
 	Update = UpdateNodeAllocatable | UpdateNodeLabel | UpdateNodeTaint | UpdateNodeCondition | UpdateNodeAnnotation |
 		UpdatePodLabel | UpdatePodToleration | UpdatePodSchedulingGatesEliminated | updateOther
@@ -36,7 +36,7 @@ const (
 // EventResource is the kind of resource that an event is about.
 type EventResource string
 
-// The resources. AssignedPod and UnscheduledPod are what happens to pods; plugins register Pod for both.
+// The event resources. Pod events are reported as AssignedPod or UnscheduledPod; a plugin that registers Pod gets both.
 const (
 	WildCard              EventResource = "*"
 	Pod                   EventResource = "Pod"
@@ -49,19 +49,20 @@ const (
 	Service               EventResource = "Service"
 )
 
-// ClusterEvent is something that may make a pod schedulable.
+// ClusterEvent is a kind of change in the cluster that may make a pod schedulable.
 type ClusterEvent struct {
 	Resource EventResource
 	Action   ActionType
 }
 
-// UnschedulableTimeout moves pods that have waited too long; it is every event at once.
+// unschedulableTimeout is the wildcard event, which matches everything. Upstream uses it to requeue pods that have
+// waited too long.
 var unschedulableTimeout = ClusterEvent{WildCard, All}
 
-// IsWildCard reports whether the event stands for all.
+// IsWildCard reports whether e matches all events.
 func (e ClusterEvent) IsWildCard() bool { return e == unschedulableTimeout }
 
-// Matches reports whether a registered event covers one that happened (framework.MatchClusterEvents).
+// Matches reports whether the registered event e covers an event that happened (framework.MatchClusterEvents).
 func (e ClusterEvent) Matches(happened ClusterEvent) bool {
 	if e.IsWildCard() {
 		return true
@@ -71,7 +72,8 @@ func (e ClusterEvent) Matches(happened ClusterEvent) bool {
 	return covers && e.Action&happened.Action != 0 && happened.Action <= e.Action
 }
 
-// Change is an event with the objects that it is about, before and after; nil where there is none.
+// Change is a ClusterEvent together with the old and new versions of the affected object. Fields that do not apply are
+// nil.
 type Change struct {
 	Event            ClusterEvent
 	OldPod, NewPod   *corev1.Pod
@@ -79,16 +81,17 @@ type Change struct {
 	NewPVC           *corev1.PersistentVolumeClaim
 }
 
-// Hint tells whether a change may make a pod schedulable that a plugin has refused. nil means that it may.
+// Hint reports whether a change may make a pod schedulable after a plugin rejected it. A nil Hint means that it always
+// may.
 type Hint func(pod *PodInfo, change *Change) bool
 
-// ClusterEventWithHint is what a plugin registers.
+// ClusterEventWithHint is an event that a plugin registers for, with an optional queueing hint.
 type ClusterEventWithHint struct {
 	Event ClusterEvent
 	Hint  Hint
 }
 
-// NodeSchedulingPropertiesChange returns the events that an update of a node amounts to.
+// NodeSchedulingPropertiesChange returns the cluster events that a node update triggers.
 func NodeSchedulingPropertiesChange(old, node *corev1.Node) []ClusterEvent {
 	var events []ClusterEvent
 	happened := func(action ActionType) { events = append(events, ClusterEvent{Node, action}) }
@@ -113,7 +116,7 @@ func NodeSchedulingPropertiesChange(old, node *corev1.Node) []ClusterEvent {
 	return events
 }
 
-// SameTaints reports whether two versions of a node have the same taints, times included.
+// SameTaints reports whether two versions of a node have the same taints, including their timestamps.
 func SameTaints(a, b *corev1.Node) bool {
 	return slices.EqualFunc(a.Spec.Taints, b.Spec.Taints, func(x, y corev1.Taint) bool {
 		return x.Key == y.Key && x.Value == y.Value && x.Effect == y.Effect && x.TimeAdded.Equal(y.TimeAdded)
@@ -133,7 +136,7 @@ func sameConditions(a, b []corev1.NodeCondition) bool {
 	return true
 }
 
-// PodSchedulingPropertiesChange returns the events that an update of a pod amounts to.
+// PodSchedulingPropertiesChange returns the cluster events that a pod update triggers.
 func PodSchedulingPropertiesChange(old, pod *corev1.Pod) []ClusterEvent {
 	resource := AssignedPod
 	if pod.Spec.NodeName == "" {

@@ -6,10 +6,10 @@ import (
 	"ksim/sim/api"
 )
 
-// Features are the facts of one release that scheduling depends on. "K@1.N" is a file of k8s.io/kubernetes v1.N.0, here
-// below pkg/scheduler.
+// Features describes the scheduling behavior of one Kubernetes release. In the field comments, "K@1.N:path" refers to a
+// file under pkg/scheduler in k8s.io/kubernetes v1.N.0.
 type Features struct {
-	Minor int // of v1.Minor
+	Minor int // minor version of the release, e.g. 36 for v1.36
 
 	QueueFeatures
 	FilterFeatures
@@ -17,152 +17,165 @@ type Features struct {
 	PreemptionFeatures
 }
 
-// QueueFeatures are about when a pod that was refused is tried again.
+// QueueFeatures controls when a rejected pod is retried.
 type QueueFeatures struct {
-	// Backoff makes a pod that was refused wait, and flushes the pool now and then (K@1.13, K@1.14:internal/queue).
-	// Before, a pod is tried again whenever a node posts its status.
+	// Backoff enables backoff for rejected pods and the periodic flush of unschedulable pods (K@1.13,
+	// K@1.14:internal/queue). Without it, a pod is retried whenever a node posts its status.
 	Backoff bool
-	// BackoffForgets starts the back-off of a pod over that has not been tried for the longest back-off
+	// BackoffResets resets the backoff of a pod that has not been tried for longer than the maximum backoff
 	// (K@1.17:internal/queue/pod_backoff.go CleanupPodsCompletesBackingoff).
 	BackoffForgets bool
-	// BackoffByAttempts lets errors and refusals count alike (K@1.33, K@1.34:backend/queue/backoff_queue.go).
+	// BackoffByAttempts makes errors and rejections count equally toward the backoff (K@1.33,
+	// K@1.34:backend/queue/backoff_queue.go).
 	BackoffByAttempts bool
-	// UpdateEndsBackoff tries a pod at once that is updated during its back-off (K@1.20, K@1.21:internal/queue Update).
+	// UpdateEndsBackoff retries a pod immediately if it is updated during its backoff (K@1.20, K@1.21:internal/queue
+	// Update).
 	UpdateEndsBackoff bool
-	// QueueingHints asks each plugin that refused a pod whether an event helps it (SchedulerQueueingHints, on from 1.32;
-	// also in the first patch releases of 1.28).
+	// QueueingHints asks each plugin that rejected a pod whether an event makes it schedulable (SchedulerQueueingHints,
+	// on by default since v1.32 and in the first patch releases of v1.28).
 	QueueingHints bool
-	// EventsPerPlugin wakes a pod only for events that a plugin which refused it has registered (1.22); before, any
-	// event wakes every pod.
+	// EventsPerPlugin requeues a pod only for events registered by a plugin that rejected it (since v1.22). Without it,
+	// any event requeues every pod.
 	EventsPerPlugin bool
-	// NodeDeletionWakes makes the loss of a node an event (K@1.31, K@1.32:eventhandlers.go).
+	// RequeueOnNodeDelete makes the deletion of a node a cluster event (K@1.31, K@1.32:eventhandlers.go).
 	NodeDeletionWakes bool
-	// PlacedPodsWakeSpread wakes pods that spread constraints refused when another pod of their namespace is placed
-	// (K@1.30, K@1.31:internal/queue getUnschedulablePodsWithCrossTopologyTerm).
+	// RequeueSpreadOnAssign requeues pods rejected by spread constraints when another pod in their namespace is assigned
+	// to a node (K@1.30, K@1.31:internal/queue getUnschedulablePodsWithCrossTopologyTerm).
 	PlacedPodsWakeSpread bool
-	// NominationsWake wakes others when a pod that waits for a place goes or loses it (K@1.32,
+	// RequeueOnNominationLoss requeues other pods when a nominated pod is deleted or loses its nomination (K@1.32,
 	// K@1.33:eventhandlers.go getLEPriorityPreCheck).
 	NominationsWake bool
-	// AssumedDeletionFrees gives the place of a pod free that is deleted while its binding is under way (K@1.34,
-	// K@1.35:eventhandlers.go handleAssumedPodDeletion); before, when the binding fails.
+	// ForgetDeletedAssumedPods releases the resources of a pod that is deleted while its binding is in flight (K@1.34,
+	// K@1.35:eventhandlers.go handleAssumedPodDeletion). Without it, they are released when the binding fails.
 	AssumedDeletionFrees bool
-	// ErrorsRetried tries a pod again by itself that met an error; before, it waits for an event (K@1.27,
+	// RetryOnError retries a pod after a scheduling error without waiting for a cluster event (K@1.27,
 	// K@1.28:internal/queue AddUnschedulableIfNotPresent).
 	ErrorsRetried bool
-	// AsksServerFirst puts a pod back only when the API server has been asked for it (K@1.18, K@1.19:factory.go).
+	// GetPodBeforeRequeue requeues a failed pod only after rereading it from the API server (K@1.18, K@1.19:factory.go).
 	AsksServerFirst bool
-	// PopFromBackoffQ lets an idle scheduler take pods out of their back-off (SchedulerPopFromBackoffQ, beta on 1.33).
+	// PopFromBackoffQ lets an idle scheduler pop pods from the backoff queue early (SchedulerPopFromBackoffQ, beta in
+	// v1.33).
 	PopFromBackoffQ bool
-	// PodMaxInUnschedulablePods is how long a pod waits for an event before it is tried anyway: 5 min from 1.24,
-	// 60 s before, never up to 1.13.
+	// PodMaxInUnschedulablePods is how long an unschedulable pod waits for an event before it is retried anyway: 5
+	// minutes since v1.24, 60s before that, and forever (0) up to v1.13.
 	PodMaxInUnschedulablePods time.Duration
 }
 
-// FilterFeatures are about which nodes are refused, and in which words.
+// FilterFeatures controls which nodes are rejected and how the reasons are worded.
 type FilterFeatures struct {
-	// NodeConditions keeps pods off nodes by their conditions; later by the taints that follow from these
-	// (TaintNodesByCondition, beta on 1.12).
+	// NodeConditions filters nodes by their conditions. Later releases use the corresponding taints instead
+	// (TaintNodesByCondition, beta in v1.12).
 	NodeConditions bool
-	// GeneralPredicates lists all of a node's reasons among resources, name, ports and labels, not only the first
-	// (K@1.16:algorithm/predicates/predicates.go; plugins from 1.17).
+	// GeneralPredicates reports all of a node's resource, name, port and label failures instead of only the first
+	// (K@1.16:algorithm/predicates/predicates.go; replaced by plugins in v1.17).
 	GeneralPredicates bool
-	// ResourcesFirst filters by resources before names, labels and taints (K@1.19, K@1.20:algorithmprovider).
+	// ResourcesFirst runs the resource filter before the name, label and taint filters (K@1.19,
+	// K@1.20:algorithmprovider).
 	ResourcesFirst bool
-	// SpreadLast filters by spread constraints after affinity (K@1.18:algorithmprovider applyFeatureGates).
+	// SpreadLast runs the topology spread filter after the affinity filter (K@1.18:algorithmprovider applyFeatureGates).
 	SpreadLast bool
-	// PreFilterNames looks at no other nodes when a pod names its nodes by affinity (K@1.23,
-	// K@1.24:framework/plugins/nodeaffinity), and PreFilterNamesSaid says so of the others (K@1.31,
-	// K@1.32:schedule_one.go).
+	// PreFilterNames restricts filtering to the nodes that a pod names in its node affinity (K@1.23,
+	// K@1.24:framework/plugins/nodeaffinity). PreFilterNamesReported also reports a reason for the excluded nodes
+	// (K@1.31, K@1.32:schedule_one.go).
 	PreFilterNames, PreFilterNamesSaid bool
-	// PodLevelResources honours spec.resources of a pod (beta on 1.34).
+	// PodLevelResources honors a pod's spec.resources (beta in v1.34).
 	PodLevelResources bool
-	// NodeInclusionPolicy honours nodeAffinityPolicy and nodeTaintsPolicy of spread constraints (beta on 1.26).
+	// NodeInclusionPolicy honors the nodeAffinityPolicy and nodeTaintsPolicy of spread constraints (beta in v1.26).
 	NodeInclusionPolicy bool
-	// SpreadPerConstraint counts for each spread constraint by itself (K@1.32,
-	// K@1.33:framework/plugins/podtopologyspread); before, those of one topology key are counted together, the filter's
-	// on a node by the last of them only from 1.24 on (SpreadLastOfKey), and up to 1.23 on all nodes of a domain where
-	// some node counts (SpreadWholeDomains; K@1.18, K@1.19, K@1.23, K@1.24: same package, filtering.go).
+	// SpreadPerConstraint counts pods separately for each spread constraint (K@1.32,
+	// K@1.33:framework/plugins/podtopologyspread). Earlier releases share one count among constraints with the same
+	// topology key. With SpreadLastOfKey (v1.24 to v1.32), the filter uses only the last such constraint's count for a
+	// node. With SpreadWholeDomains (v1.19 to v1.23), it counts all nodes of a domain if any of them is eligible (K@1.18,
+	// K@1.19, K@1.23, K@1.24: filtering.go in the same package).
 	SpreadPerConstraint, SpreadLastOfKey, SpreadWholeDomains bool
-	// DynamicResources has a PostFilter of its own, which shows in messages (DynamicResourceAllocation, on from 1.34).
+	// DynamicResources enables that plugin's PostFilter, whose reason appears in failure messages
+	// (DynamicResourceAllocation, on by default since v1.34).
 	DynamicResources bool
-	// UnresolvableFit keeps preemption away from nodes that are too small when empty (K@1.33,
+	// UnresolvableFit excludes nodes from preemption if they are too small for the pod even when empty (K@1.33,
 	// K@1.34:framework/plugins/noderesources/fit.go).
 	UnresolvableFit bool
-	// NodesPercentage is how many nodes of a large cluster are looked at; 0: fewer, the more there are (K@1.11, K@1.12,
-	// K@1.13, K@1.14:core/generic_scheduler.go).
+	// NodesPercentage is the default percentage of nodes to score in a large cluster. 0 selects a percentage that shrinks
+	// as the cluster grows (K@1.11, K@1.12, K@1.13, K@1.14:core/generic_scheduler.go).
 	NodesPercentage int
 }
 
-// ScoreFeatures are about which of the nodes left is taken.
+// ScoreFeatures controls how the feasible nodes are ranked.
 type ScoreFeatures struct {
-	// MaxNodeScore is what the best node gets from a plugin: 10 up to 1.16, 100 since (K@1.16:api/types.go MaxPriority,
-	// K@1.17:framework/v1alpha1/interface.go).
+	// MaxNodeScore is the highest score that a plugin can give: 10 up to v1.16, and 100 since (K@1.16:api/types.go
+	// MaxPriority, K@1.17:framework/v1alpha1/interface.go).
 	MaxNodeScore int64
-	// RoundRobin takes nodes of equal scores in turn, not by lot (K@1.15, K@1.16:core/generic_scheduler.go selectHost).
+	// RoundRobin breaks ties between nodes round-robin instead of at random (K@1.15, K@1.16:core/generic_scheduler.go
+	// selectHost).
 	RoundRobin bool
-	// Weights are those of the score plugins.
+	// Weights holds the weights of the score plugins.
 	Weights api.ScoreWeights
-	// SystemDefaultSpreading spreads pods that say nothing by hostname and zone (DefaultPodTopologySpread, beta on
-	// 1.20); before, SelectorSpread does.
+	// SystemDefaultSpreading spreads pods without explicit constraints by hostname and zone (DefaultPodTopologySpread,
+	// beta in v1.20). Earlier releases use SelectorSpread instead.
 	SystemDefaultSpreading bool
-	// SelectorSpreadAny counts pods that any Service or controller of a pod selects, not those that all of them do
-	// (K@1.13, K@1.14:algorithm/priorities/selector_spreading.go).
+	// SelectorSpreadAny counts pods that match any of the pod's Services or controllers, rather than all of them (K@1.13,
+	// K@1.14:algorithm/priorities/selector_spreading.go).
 	SelectorSpreadAny bool
-	// DefaultsNeedAllTopologies lets the system's constraints ignore nodes without a zone (K@1.22,
+	// DefaultsNeedAllTopologies makes the default spread constraints ignore nodes without a zone label (K@1.22,
 	// K@1.23:framework/plugins/podtopologyspread/scoring.go requireAllTopologies).
 	DefaultsNeedAllTopologies bool
-	// SpreadRounds rounds the score of spreading; before, it was cut (K@1.23, K@1.24: same file).
+	// RoundSpreadScore rounds the topology spread score instead of truncating it (K@1.23,
+	// K@1.24:framework/plugins/podtopologyspread/scoring.go).
 	SpreadRounds bool
-	// SpreadByShare scores a node by its share of all pods that match (K@1.18: same file).
+	// SpreadByShare scores a node by its share of all matching pods
+	// (K@1.18:framework/plugins/podtopologyspread/scoring.go).
 	SpreadByShare bool
-	// AffinityFromZero scales the scores of pod affinity from 0, not from the lowest (K@1.20,
+	// AffinityFromZero normalizes pod affinity scores from 0 instead of from the lowest score (K@1.20,
 	// K@1.21:framework/plugins/interpodaffinity/scoring.go).
 	AffinityFromZero bool
-	// ImagesOfAnySpread counts images by their size, however few nodes have them (K@1.11,
+	// IgnoreImageSpread scores an image by its full size, regardless of how many nodes have it (K@1.11,
 	// K@1.12:algorithm/priorities/image_locality.go).
 	ImagesOfAnySpread bool
-	// ImagesPerContainer lets more count, the more containers a pod has (K@1.18,
-	// K@1.19:framework/plugins/imagelocality), and InitImages counts init containers (K@1.29, K@1.30: same package).
+	// ImagesPerContainer scales the upper image size threshold by the number of containers (K@1.18,
+	// K@1.19:framework/plugins/imagelocality). InitImages also counts init containers (K@1.29, K@1.30: same package).
 	ImagesPerContainer, InitImages bool
-	// BalancedDistance scores balance by the distance of two shares, none for full nodes (K@1.21:
-	// framework/plugins/noderesources/balanced_allocation.go), later by their standard deviation.
+	// BalancedDistance scores balance by the difference between CPU and memory utilization, with 0 for full nodes
+	// (K@1.21:framework/plugins/noderesources/balanced_allocation.go). Later releases use their standard deviation.
 	BalancedDistance bool
-	// BalancedDefaults counts defaults for requests that are not made in it (K@1.22, K@1.23: same file).
+	// BalancedDefaults makes the balance score substitute default values for missing requests (K@1.22, K@1.23:
+	// balanced_allocation.go).
 	BalancedDefaults bool
-	// BalancedChange scores how a pod changes a node's balance, not the balance itself (K@1.35, K@1.36: same file).
+	// BalancedChange scores how much a pod changes a node's balance, rather than the resulting balance (K@1.35, K@1.36:
+	// balanced_allocation.go).
 	BalancedChange bool
-	// BalancedSkipsBestEffort does not score pods without requests (K@1.32, K@1.33: same file).
+	// BalancedSkipsBestEffort skips the balance score for pods without requests (K@1.32, K@1.33: balanced_allocation.go).
 	BalancedSkipsBestEffort bool
 }
 
-// PreemptionFeatures are about whom a pod may push aside.
+// PreemptionFeatures controls how a pod preempts pods of lower priority.
 type PreemptionFeatures struct {
-	// AsyncPreemption deletes victims beside the scheduling cycle (SchedulerAsyncPreemption, beta on 1.33).
+	// AsyncPreemption deletes victims outside the scheduling cycle (SchedulerAsyncPreemption, beta in v1.33).
 	AsyncPreemption bool
-	// PreemptionSaid adds to the message of a refusal why preemption did not help (K@1.23, K@1.24:framework/types.go).
+	// ReportPreemption appends the reason why preemption did not help to the failure message (K@1.23,
+	// K@1.24:framework/types.go).
 	PreemptionSaid bool
-	// CandidatesLimited tries 10 per cent of the nodes, at least 100; all before (K@1.19,
-	// K@1.20:framework/plugins/defaultpreemption).
+	// CandidatesLimited limits the preemption candidates to 10% of the nodes, but at least 100. Earlier releases try all
+	// nodes (K@1.19, K@1.20:framework/plugins/defaultpreemption).
 	CandidatesLimited bool
-	// VictimsByAge spares, and chooses, among victims of one priority by their age (K@1.14,
-	// K@1.15:core/generic_scheduler.go).
+	// VictimsByAge uses start time to break ties between victims of equal priority, both when sparing pods and when
+	// choosing a node (K@1.14, K@1.15:core/generic_scheduler.go).
 	VictimsByAge bool
-	// VictimsSorted puts the most important victim first, whether its budget is broken or not (K@1.31,
-	// K@1.32:framework/plugins/defaultpreemption SelectVictimsOnNode); before, those of broken budgets.
+	// VictimsSorted lists the most important victim first, regardless of PDB violations (K@1.31,
+	// K@1.32:framework/plugins/defaultpreemption SelectVictimsOnNode). Earlier releases list victims that violate a PDB
+	// first.
 	VictimsSorted bool
-	// LostNominationsEnd lets a pod preempt elsewhere when no deletion can help on the node that it waits for (K@1.18,
-	// K@1.19:core/generic_scheduler.go podEligibleToPreemptOthers).
+	// AbandonUnresolvableNomination lets a pod preempt elsewhere if no deletion can make it fit on its nominated node
+	// (K@1.18, K@1.19:core/generic_scheduler.go podEligibleToPreemptOthers).
 	LostNominationsEnd bool
-	// OwnVictimsOnly waits only for pods that go because of preemption (K@1.26, K@1.27:framework/plugins/
-	// defaultpreemption podTerminatingByPreemption).
+	// WaitForPreemptedOnly makes a nominated pod wait only for pods that are terminating because of preemption (K@1.26,
+	// K@1.27:framework/plugins/defaultpreemption podTerminatingByPreemption).
 	OwnVictimsOnly bool
-	// NominatedFirst looks at the node that a pod waits for before all others (PreferNominatedNode, beta on 1.22).
+	// PreferNominatedNode tries a pod's nominated node before all others (the feature gate of that name, beta in v1.22).
 	NominatedFirst bool
-	// DisruptionTarget is a condition of victims (PodDisruptionConditions, beta on 1.26).
+	// DisruptionTarget sets the DisruptionTarget condition on victims (PodDisruptionConditions, beta in v1.26).
 	DisruptionTarget bool
 }
 
-// FeaturesOf returns the facts of a release.
+// FeaturesOf returns the scheduling features of a release.
 func FeaturesOf(release *api.Release) *Features {
 	minor := release.Minor
 	return &Features{Minor: minor, QueueFeatures: queueFeatures(release), FilterFeatures: filterFeatures(minor),

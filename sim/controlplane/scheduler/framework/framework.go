@@ -10,18 +10,18 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Models the running of plugins (pkg/scheduler/framework/runtime/framework.go, v1.36). Leaves out: profiles, extenders,
-// permit, pre-bind, opportunistic batching (system default spreading keeps it off), metrics.
+// Models the plugin runtime (pkg/scheduler/framework/runtime/framework.go, v1.36). Leaves out: profiles, extenders,
+// Permit, PreBind, opportunistic batching (which system default spreading disables), metrics.
 
-// WeightedPlugin is a plugin with the weight of its scores; 0: it does not score.
+// WeightedPlugin is a plugin with the weight of its scores. A weight of 0 disables scoring.
 type WeightedPlugin struct {
 	Plugin
 	Weight int64
-	// NoFilter leaves its filter out: another plugin calls it.
+	// NoFilter keeps the plugin's Filter from being registered, because another plugin calls it.
 	NoFilter bool
 }
 
-// Framework runs plugins, in the order that they were given in.
+// Framework runs plugins in the order in which they were added.
 type Framework struct {
 	Handle
 	Listers *Listers
@@ -30,12 +30,12 @@ type Framework struct {
 	preFilter   []PreFilterPlugin
 	extensions  []extension
 	filter      []filter
-	filterBits  uint32 // of all of them
+	filterBits  uint32 // bit mask of all filter plugins
 	postFilter  []PostFilterPlugin
 	preScore    []PreScorePlugin
 	score       []score
 	enqueue     []EnqueueExtensions
-	scores      []int64 // of one plugin, reused
+	scores      []int64 // scratch buffer for one plugin's scores
 	totalScores []int64
 }
 
@@ -55,12 +55,12 @@ type score struct {
 	bit    uint32
 }
 
-// New makes a framework without plugins; Use adds them.
+// New returns a framework without plugins. Call Use to add them.
 func New(handle Handle, listers *Listers) *Framework {
 	return &Framework{Handle: handle, Listers: listers}
 }
 
-// Use adds plugins to all extension points that they implement.
+// Use registers plugins at all the extension points that they implement.
 func (f *Framework) Use(plugins ...WeightedPlugin) {
 	for _, p := range plugins {
 		if pl, ok := p.Plugin.(PreEnqueuePlugin); ok {
@@ -94,11 +94,11 @@ func (f *Framework) Use(plugins ...WeightedPlugin) {
 // PreEnqueuePlugins returns the plugins that can keep a pod out of the active queue.
 func (f *Framework) PreEnqueuePlugins() []PreEnqueuePlugin { return f.preEnqueue }
 
-// EnqueueExtensions returns the plugins that say which events help.
+// EnqueueExtensions returns the plugins that register cluster events for requeuing pods.
 func (f *Framework) EnqueueExtensions() []EnqueueExtensions { return f.enqueue }
 
-// RunPreFilterPlugins prepares filtering. names are the only nodes to look at, unless nil; plugins are those that named
-// them. A status that is not nil refuses the pod everywhere.
+// RunPreFilterPlugins runs the PreFilter plugins. If names is not nil, only those nodes need to be filtered, and
+// plugins lists the plugins that chose them. A non-nil status rejects the pod on all nodes.
 func (f *Framework) RunPreFilterPlugins(state *CycleState, pod *PodInfo) (names, plugins []string, status *Status) {
 	for _, pl := range f.preFilter {
 		only, s := pl.PreFilter(state, pod)
@@ -106,7 +106,7 @@ func (f *Framework) RunPreFilterPlugins(state *CycleState, pod *PodInfo) (names,
 		case Skip:
 			state.skipFilter |= f.filterBit(pl.Name())
 			continue
-		case Unschedulable: // preemption comes later and needs all of them
+		case Unschedulable: // keep going, because preemption needs the state of all PreFilter plugins
 			status = s
 			continue
 		case UnschedulableAndUnresolvable:
@@ -136,7 +136,7 @@ func (f *Framework) filterBit(name string) uint32 {
 	return 0
 }
 
-// RunFilterPlugins returns why the pod cannot run on the node: what the first plugin says that refuses it. nil: it can.
+// RunFilterPlugins returns the status of the first plugin that rejects the pod on node, or nil if the pod fits.
 func (f *Framework) RunFilterPlugins(state *CycleState, pod *PodInfo, node *NodeInfo) *Status {
 	for left := f.filterBits &^ state.skipFilter; left != 0; left &= left - 1 {
 		if s := f.filter[bits.TrailingZeros32(left)].Filter(state, pod, node); s != nil {
@@ -146,8 +146,8 @@ func (f *Framework) RunFilterPlugins(state *CycleState, pod *PodInfo, node *Node
 	return nil
 }
 
-// RunFilterPluginsWithNominatedPods is RunFilterPlugins with the pods of the same or higher priority that are nominated
-// to the node taken as there, and, if that works, without them too: a nominated pod may also go elsewhere.
+// RunFilterPluginsWithNominatedPods is like RunFilterPlugins, but first assumes that nominated pods of equal or higher
+// priority are already on the node. If the pod fits, it also checks without them, because they may end up elsewhere.
 func (f *Framework) RunFilterPluginsWithNominatedPods(state *CycleState, pod *PodInfo, node *NodeInfo) *Status {
 	nominated := f.Listers.NominatedPodsOnNode(node.Name())
 	with, withState := node, state
@@ -168,7 +168,7 @@ func (f *Framework) RunFilterPluginsWithNominatedPods(state *CycleState, pod *Po
 	return f.RunFilterPlugins(state, pod, node)
 }
 
-// RunPreFilterExtensionAddPod tells plugins that a pod was added to a node in thought.
+// RunPreFilterExtensionAddPod notifies plugins that a pod was hypothetically added to a node.
 func (f *Framework) RunPreFilterExtensionAddPod(state *CycleState, pod, added *PodInfo, node *NodeInfo) {
 	for _, ext := range f.extensions {
 		if state.skipFilter&ext.bit == 0 {
@@ -177,7 +177,7 @@ func (f *Framework) RunPreFilterExtensionAddPod(state *CycleState, pod, added *P
 	}
 }
 
-// RunPreFilterExtensionRemovePod tells plugins that a pod was taken away from a node in thought.
+// RunPreFilterExtensionRemovePod notifies plugins that a pod was hypothetically removed from a node.
 func (f *Framework) RunPreFilterExtensionRemovePod(state *CycleState, pod, removed *PodInfo, node *NodeInfo) {
 	for _, ext := range f.extensions {
 		if state.skipFilter&ext.bit == 0 {
@@ -186,7 +186,8 @@ func (f *Framework) RunPreFilterExtensionRemovePod(state *CycleState, pod, remov
 	}
 }
 
-// RunPostFilterPlugins tries to make room. It returns the first success, else all reasons together.
+// RunPostFilterPlugins runs the PostFilter plugins, which try to make room for the pod. It returns the first conclusive
+// result, or else the reasons of all plugins.
 func (f *Framework) RunPostFilterPlugins(state *CycleState, pod *PodInfo, m *NodeToStatus) (
 	*PostFilterResult, *Status) {
 	var result *PostFilterResult
@@ -205,7 +206,8 @@ func (f *Framework) RunPostFilterPlugins(state *CycleState, pod *PodInfo, m *Nod
 	return result, NewStatus(Unschedulable, "", reasons...)
 }
 
-// RunScorePlugins returns the weighted sum of all plugins' scores for each node. The slice is good until the next call.
+// RunScorePlugins returns the weighted sum of all plugins' scores for each node. The slice is valid until the next
+// call.
 func (f *Framework) RunScorePlugins(state *CycleState, pod *PodInfo, nodes []*NodeInfo) []int64 {
 	for _, pl := range f.preScore {
 		if CodeOf(pl.PreScore(state, pod, nodes)) == Skip {
@@ -248,7 +250,8 @@ func (f *Framework) scoreBit(name string) uint32 {
 	return 0
 }
 
-// DefaultNormalizeScore brings scores from 0..highest to 0..most, turned round if reverse.
+// DefaultNormalizeScore scales scores so that the highest becomes maxScore. If reverse is true, it then subtracts each
+// from maxScore.
 func DefaultNormalizeScore(most int64, reverse bool, scores []int64) {
 	highest := int64(0)
 	for _, s := range scores {
@@ -265,7 +268,7 @@ func DefaultNormalizeScore(most int64, reverse bool, scores []int64) {
 	}
 }
 
-// Diagnosis is why a pod fits nowhere.
+// Diagnosis records why a pod fits on no node.
 type Diagnosis struct {
 	NodeToStatus         *NodeToStatus
 	UnschedulablePlugins []string
@@ -273,14 +276,14 @@ type Diagnosis struct {
 	PostFilterMsg        string
 }
 
-// AddPluginStatus notes which plugin refused.
+// AddPluginStatus records the plugin behind a rejection.
 func (d *Diagnosis) AddPluginStatus(s *Status) {
 	if s.Rejected() && s.Plugin != "" && !slices.Contains(d.UnschedulablePlugins, s.Plugin) {
 		d.UnschedulablePlugins = append(d.UnschedulablePlugins, s.Plugin)
 	}
 }
 
-// FitMessage is the message of a pod that fits on none of so many nodes: how many refused it for each reason
+// FitMessage returns the failure message for a pod that fits on none of the nodes, with the number of nodes per reason
 // (framework.FitError.Error, K@1.25, K@1.26, K@1.28, K@1.29, v1.36).
 func (d *Diagnosis) FitMessage(nodes int, f *Features) string {
 	var b strings.Builder
@@ -295,7 +298,7 @@ func (d *Diagnosis) FitMessage(nodes int, f *Features) string {
 	}
 	if d.PostFilterMsg != "" && f.PreemptionSaid {
 		b.WriteString(" " + d.PostFilterMsg)
-		if 26 <= f.Minor && f.Minor < 29 { // a full stop after each part, also after one that ends with it
+		if 26 <= f.Minor && f.Minor < 29 { // these releases add a period even if the message already ends with one
 			b.WriteString(".")
 		}
 	}

@@ -7,22 +7,23 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// NodeInfo is a node with the pods on it and what they add up to (pkg/scheduler/framework/types.go, v1.36).
+// NodeInfo holds a node, its pods and their aggregated resource usage (pkg/scheduler/framework/types.go, v1.36).
 //
-// What filters and scores ask of every node comes first and lies together; none of it is in the node object.
+// The fields that filters and scores read for every node come first, so that they are adjacent in memory and the Node
+// object need not be loaded.
 type NodeInfo struct {
 	node          *corev1.Node
-	taints        []corev1.Taint // those of effect NoSchedule or NoExecute
-	soft          bool           // has a taint of effect PreferNoSchedule
+	taints        []corev1.Taint // the node's NoSchedule and NoExecute taints
+	soft          bool           // the node has a PreferNoSchedule taint
 	unschedulable bool
-	full          bool // as many pods as are allowed are there
+	full          bool // the node has reached its pod limit
 
-	// Slot numbers the nodes that the cache knows; it is for tables beside it.
+	// Slot is the node's stable index in the cache's per-node tables.
 	Slot int32
-	// Order is the node's place in Handle.Nodes.
+	// Order is the node's index in Handle.Nodes.
 	Order int32
-	// Free is what a plugin made of the room that is left, for a pod with the demands FreeFor. These are nil when it has
-	// changed since: pods of one template come one after the other, and between two of them few nodes change.
+	// FitScore caches the node's NodeResourcesFit score for pods with the demands FitScoreFor, which is reset to nil when
+	// the node changes. Pods of one template are usually scheduled in a row, and few nodes change in between.
 	Free    int64
 	FreeFor *Demands
 
@@ -30,12 +31,12 @@ type NodeInfo struct {
 	Pods             []*PodInfo
 	Allocatable      Resource
 	NonZeroRequested Resource
-	Requested        Resource // by the pods on it, also those that are assumed
+	Requested        Resource // total requests of the node's pods, including assumed pods
 
 	PodsWithAffinity             []*PodInfo
 	PodsWithRequiredAntiAffinity []*PodInfo
 	UsedPorts                    []HostPort
-	Images                       map[string]int64 // size in bytes by name
+	Images                       map[string]int64 // image sizes in bytes, by image name
 
 	hostname label
 	zone     label
@@ -46,7 +47,7 @@ type label struct {
 	has   bool
 }
 
-// NewNodeInfo makes an info with these pods, for a node that SetNode tells later.
+// NewNodeInfo returns a NodeInfo with the given pods. Call SetNode to set its node.
 func NewNodeInfo(pods ...*PodInfo) *NodeInfo {
 	n := &NodeInfo{}
 	for _, pod := range pods {
@@ -55,7 +56,7 @@ func NewNodeInfo(pods ...*PodInfo) *NodeInfo {
 	return n
 }
 
-// Node returns the node; nil if only pods of it are known.
+// Node returns the Node object, or nil if only its pods are known.
 func (n *NodeInfo) Node() *corev1.Node { return n.node }
 
 // Name returns the node's name.
@@ -64,10 +65,10 @@ func (n *NodeInfo) Name() string { return n.name }
 // IsUnschedulable reports whether the node is cordoned.
 func (n *NodeInfo) IsUnschedulable() bool { return n.unschedulable }
 
-// IsFull reports whether no further pod is allowed on the node, however little it asks for.
+// IsFull reports whether the node has reached its pod limit.
 func (n *NodeInfo) IsFull() bool { return n.full }
 
-// SetNode takes over a version of the node, nil when it is gone.
+// SetNode updates the Node object. node is nil if it has been deleted.
 func (n *NodeInfo) SetNode(node *corev1.Node) {
 	old := n.node
 	n.node, n.FreeFor = node, nil
@@ -89,7 +90,8 @@ func (n *NodeInfo) SetNode(node *corev1.Node) {
 			n.soft = true
 			continue
 		}
-		// Each pod is compared with the taints of all nodes of a lost zone. Shared texts stay in the processor's cache.
+		// Intern the strings so that they stay in the CPU cache: every pod is compared with the taints of every node in a
+		// failed zone.
 		taint.Key, taint.Effect = unique.Make(taint.Key).Value(), unique.Make(taint.Effect).Value()
 		n.taints = append(n.taints, taint)
 	}
@@ -104,12 +106,12 @@ func (n *NodeInfo) SetNode(node *corev1.Node) {
 	}
 }
 
-// SameResources reports whether two resource lists say the same.
+// SameResources reports whether two resource lists are equal.
 func SameResources(a, b corev1.ResourceList) bool {
 	if len(a) != len(b) {
 		return false
 	}
-	for name, quantity := range a { // any order: all must be the same
+	for name, quantity := range a { // any order: every entry must match
 		other, ok := b[name]
 		if !ok || quantity.Cmp(other) != 0 {
 			return false
@@ -130,15 +132,16 @@ func (n *NodeInfo) Label(key string) (value string, has bool) {
 	return value, has
 }
 
-// Repels reports whether the node has a taint that the tolerations do not match, and the first such.
+// UntoleratedTaint returns the node's first NoSchedule or NoExecute taint that tolerations do not tolerate, and whether
+// there is one.
 func (n *NodeInfo) Repels(tolerations []corev1.Toleration) (*corev1.Taint, bool) {
 	return FindUntoleratedTaint(n.taints, tolerations)
 }
 
-// HasSoftTaints reports whether the node has a taint of effect PreferNoSchedule.
+// HasSoftTaints reports whether the node has a PreferNoSchedule taint.
 func (n *NodeInfo) HasSoftTaints() bool { return n.soft }
 
-// AddPod counts a pod in.
+// AddPod adds a pod to the node and its totals.
 func (n *NodeInfo) AddPod(pod *PodInfo) {
 	n.Pods = append(n.Pods, pod)
 	if pod.hasAffinity() {
@@ -151,7 +154,7 @@ func (n *NodeInfo) AddPod(pod *PodInfo) {
 	n.UsedPorts = append(n.UsedPorts, pod.HostPorts...)
 }
 
-// RemovePod counts a pod out, which must be there.
+// RemovePod removes a pod from the node and its totals. The pod must be on the node.
 func (n *NodeInfo) RemovePod(pod *PodInfo) {
 	i := slices.Index(n.Pods, pod)
 	n.Pods = without(n.Pods, i)
@@ -169,7 +172,7 @@ func (n *NodeInfo) RemovePod(pod *PodInfo) {
 	}
 }
 
-// ReplacePod puts a newer version in a pod's place, whose demands are the same.
+// ReplacePod replaces old with a newer version of the pod that has the same demands.
 func (n *NodeInfo) ReplacePod(old, pod *PodInfo) {
 	for _, list := range [...][]*PodInfo{n.Pods, n.PodsWithAffinity, n.PodsWithRequiredAntiAffinity} {
 		if i := slices.Index(list, old); i >= 0 {
@@ -194,7 +197,7 @@ func (n *NodeInfo) count(pod *PodInfo, sign int64) {
 	n.NonZeroRequested.Add(&pod.NonZero, sign)
 }
 
-// Snapshot returns a copy to try things on.
+// Snapshot returns a copy of n that can be modified, e.g. to simulate preemption.
 func (n *NodeInfo) Snapshot() *NodeInfo {
 	c := *n
 	c.Pods = slices.Clone(n.Pods)

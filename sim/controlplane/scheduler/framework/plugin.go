@@ -9,10 +9,10 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 )
 
-// MaxNodeScore is what the best node gets from a plugin since v1.17; see ScoreFeatures.
+// MaxNodeScore is the highest score that a plugin can give since v1.17. See ScoreFeatures for older releases.
 const MaxNodeScore int64 = 100
 
-// Plugin is one part of the decision, with the name that upstream gives it.
+// Plugin is the interface that all scheduler plugins implement. Name returns the plugin's upstream name.
 type Plugin interface{ Name() string }
 
 // PreEnqueuePlugin keeps pods out of the active queue.
@@ -21,39 +21,41 @@ type PreEnqueuePlugin interface {
 	PreEnqueue(pod *corev1.Pod) *Status
 }
 
-// PreFilterPlugin prepares filtering for one pod. Names, if not nil, are the only nodes that can do; Skip leaves the
-// plugin's Filter out of this cycle.
+// PreFilterPlugin prepares filtering for one pod. If it returns non-nil names, only those nodes are eligible. A Skip
+// status disables the plugin's Filter for this cycle.
 type PreFilterPlugin interface {
 	Plugin
 	PreFilter(state *CycleState, pod *PodInfo) (names []string, status *Status)
 }
 
-// PreFilterExtensions keep what PreFilter prepared true when a pod is added to a node or taken away in thought.
+// PreFilterExtensions updates the state computed by PreFilter when a pod is hypothetically added to or removed from a
+// node.
 type PreFilterExtensions interface {
 	Plugin
 	AddPod(state *CycleState, pod, added *PodInfo, node *NodeInfo)
 	RemovePod(state *CycleState, pod, removed *PodInfo, node *NodeInfo)
 }
 
-// FilterPlugin tells whether a pod can run on a node.
+// FilterPlugin decides whether a pod can run on a node.
 type FilterPlugin interface {
 	Plugin
 	Filter(state *CycleState, pod *PodInfo, node *NodeInfo) *Status
 }
 
-// PostFilterPlugin tries to make room for a pod that fits nowhere. A result that is not nil nominates a node, "" none.
+// PostFilterPlugin tries to make room for a pod that fits on no node. A non-nil result sets the pod's nominated node,
+// or clears it if the name is "".
 type PostFilterPlugin interface {
 	Plugin
 	PostFilter(state *CycleState, pod *PodInfo, statuses *NodeToStatus) (*PostFilterResult, *Status)
 }
 
-// PostFilterResult says which node a pod is nominated to.
+// PostFilterResult holds the node nominated for a pod and the pods to preempt there.
 type PostFilterResult struct {
 	NominatedNodeName string
-	Victims           []*corev1.Pod // to be deleted by the scheduler
+	Victims           []*corev1.Pod // pods that the scheduler must delete
 }
 
-// PreScorePlugin prepares scoring of the nodes that passed the filters; Skip leaves the plugin's Score out.
+// PreScorePlugin prepares the scoring of the feasible nodes. A Skip status disables the plugin's Score for this cycle.
 type PreScorePlugin interface {
 	Plugin
 	PreScore(state *CycleState, pod *PodInfo, nodes []*NodeInfo) *Status
@@ -65,40 +67,40 @@ type ScorePlugin interface {
 	Score(state *CycleState, pod *PodInfo, node *NodeInfo) int64
 }
 
-// ScoreAllPlugin is a ScorePlugin that scores all nodes in one call, which saves a call for each.
+// ScoreAllPlugin is a ScorePlugin that can score all nodes in one call, which avoids an interface call per node.
 type ScoreAllPlugin interface {
 	ScorePlugin
 	ScoreAll(state *CycleState, pod *PodInfo, nodes []*NodeInfo, scores []int64)
 }
 
-// ScoreExtensions bring a plugin's scores to 0..100.
+// ScoreExtensions normalizes a plugin's scores to the range 0 to MaxNodeScore.
 type ScoreExtensions interface {
 	NormalizeScore(state *CycleState, nodes []*NodeInfo, scores []int64)
 }
 
-// EnqueueExtensions say which events may make a pod schedulable that the plugin refused.
+// EnqueueExtensions lists the cluster events that may make a pod schedulable after the plugin rejected it.
 type EnqueueExtensions interface {
 	Plugin
 	EventsToRegister() []ClusterEventWithHint
 }
 
-// Code is the outcome of an extension point.
+// Code is the result code of a plugin call.
 type Code int
 
-// The codes. A nil *Status is Success.
+// The status codes. A nil *Status means Success.
 const (
 	Success Code = iota
-	// Error: something went wrong; the pod is tried again after a back-off.
+	// Error means that the plugin failed. The pod is retried after a backoff.
 	Error
-	// Unschedulable: not here, or not now; preemption may help.
+	// Unschedulable means that the pod does not fit, but preemption may help.
 	Unschedulable
-	// UnschedulableAndUnresolvable: not here, and preemption will not help.
+	// UnschedulableAndUnresolvable means that the pod does not fit and preemption will not help.
 	UnschedulableAndUnresolvable
-	// Skip: the plugin has nothing to say about this pod.
+	// Skip means that the plugin does not apply to this pod.
 	Skip
 )
 
-// Status is the outcome of an extension point with its reasons. It is shared and must not be changed.
+// Status is the result of a plugin call, with its reasons. Statuses are shared and must not be modified.
 type Status struct {
 	Code    Code
 	Plugin  string
@@ -106,7 +108,7 @@ type Status struct {
 	Err     error
 }
 
-// CodeOf returns the code of a status; nil is Success.
+// CodeOf returns the code of s, or Success if s is nil.
 func CodeOf(s *Status) Code {
 	if s == nil {
 		return Success
@@ -114,25 +116,25 @@ func CodeOf(s *Status) Code {
 	return s.Code
 }
 
-// Rejected reports whether the pod was refused, as opposed to accepted or failed.
+// Rejected reports whether the status marks the pod as unschedulable, as opposed to a success or an error.
 func (s *Status) Rejected() bool {
 	return s != nil && (s.Code == Unschedulable || s.Code == UnschedulableAndUnresolvable)
 }
 
-// NewStatus makes a status of a plugin.
+// NewStatus returns a status with the given code, plugin name and reasons.
 func NewStatus(code Code, plugin string, reasons ...string) *Status {
 	return &Status{Code: code, Plugin: plugin, Reasons: reasons}
 }
 
-// ErrorStatus makes a status of an error.
+// ErrorStatus returns an Error status that wraps err.
 func ErrorStatus(plugin string, err error) *Status {
 	return &Status{Code: Error, Plugin: plugin, Reasons: []string{err.Error()}, Err: err}
 }
 
-// StateKey is the place of a plugin's data in a CycleState.
+// StateKey identifies a plugin's data in a CycleState.
 type StateKey int
 
-// The places.
+// The keys of the plugins that store state.
 const (
 	PodTopologySpreadFilter StateKey = iota
 	PodTopologySpreadScore
@@ -142,23 +144,23 @@ const (
 	stateKeys
 )
 
-// StateData is what a plugin remembers for one scheduling cycle.
+// StateData is data that a plugin stores for the duration of one scheduling cycle.
 type StateData interface{ Clone() StateData }
 
-// CycleState is what plugins remember for one scheduling cycle.
+// CycleState holds the plugins' data for one scheduling cycle.
 type CycleState struct {
 	data       [stateKeys]StateData
-	skipFilter uint32 // by place among the filter plugins
+	skipFilter uint32 // bit mask of the filter plugins to skip
 	skipScore  uint32
 }
 
-// Read returns what was written, nil if nothing was.
+// Read returns the data stored under key, or nil.
 func (s *CycleState) Read(key StateKey) StateData { return s.data[key] }
 
-// Write remembers data.
+// Write stores data under key.
 func (s *CycleState) Write(key StateKey, data StateData) { s.data[key] = data }
 
-// Clone returns a copy that can be changed without changing s.
+// Clone returns a copy that can be modified without affecting s.
 func (s *CycleState) Clone() *CycleState {
 	c := *s
 	for i, data := range c.data {
@@ -169,7 +171,8 @@ func (s *CycleState) Clone() *CycleState {
 	return &c
 }
 
-// NodeToStatus says why each node was refused: of nodes by their order in the cluster, and of those not mentioned.
+// NodeToStatus records why each node was rejected. Statuses are indexed by NodeInfo.Order, with a default for nodes
+// that have none.
 type NodeToStatus struct {
 	nodes    []*NodeInfo
 	statuses []*Status
@@ -177,7 +180,7 @@ type NodeToStatus struct {
 	absent   *Status
 }
 
-// Reset forgets all and takes over the nodes that are spoken of.
+// Reset clears all statuses and sets the list of nodes that they refer to.
 func (m *NodeToStatus) Reset(nodes []*NodeInfo) {
 	m.nodes, m.mentions = nodes, 0
 	m.absent = unresolvable
@@ -187,7 +190,7 @@ func (m *NodeToStatus) Reset(nodes []*NodeInfo) {
 
 var unresolvable = &Status{Code: UnschedulableAndUnresolvable}
 
-// Set says why the i-th node was refused.
+// Set records why the i-th node was rejected.
 func (m *NodeToStatus) Set(i int32, s *Status) {
 	if m.statuses[i] == nil {
 		m.mentions++
@@ -195,10 +198,10 @@ func (m *NodeToStatus) Set(i int32, s *Status) {
 	m.statuses[i] = s
 }
 
-// SetAbsent says why all others were.
+// SetAbsent sets the status of all nodes that have no status of their own.
 func (m *NodeToStatus) SetAbsent(s *Status) { m.absent = s }
 
-// Len returns how many nodes were mentioned.
+// Len returns the number of nodes that have a status of their own.
 func (m *NodeToStatus) Len() int { return m.mentions }
 
 // At returns the status of the i-th node.
@@ -209,7 +212,7 @@ func (m *NodeToStatus) At(i int32) *Status {
 	return m.absent
 }
 
-// NodesForStatusCode returns the nodes whose status has that code, in order.
+// NodesForStatusCode returns the nodes whose status has the given code, in order.
 func (m *NodeToStatus) NodesForStatusCode(code Code) []*NodeInfo {
 	var nodes []*NodeInfo
 	for i, node := range m.nodes {
@@ -220,43 +223,43 @@ func (m *NodeToStatus) NodesForStatusCode(code Code) []*NodeInfo {
 	return nodes
 }
 
-// Handle is what plugins see of the scheduler: the state of the cluster in this cycle, and listers.
+// Handle gives plugins access to the state of the cluster during a scheduling cycle.
 type Handle interface {
-	// Nodes returns all nodes, zones taking turns. The slice must not be changed.
+	// Nodes returns all nodes, interleaved by zone. The slice must not be modified.
 	Nodes() []*NodeInfo
-	// Node returns the node of that name, nil if there is none.
+	// Node returns the named node, or nil if it does not exist.
 	Node(name string) *NodeInfo
-	// NodesWithAffinity returns the nodes with pods that have affinity to other pods.
+	// NodesWithAffinity returns the nodes that have pods with inter-pod affinity or anti-affinity.
 	NodesWithAffinity() []*NodeInfo
-	// NodesWithRequiredAntiAffinity returns the nodes with pods that refuse others.
+	// NodesWithRequiredAntiAffinity returns the nodes that have pods with required anti-affinity.
 	NodesWithRequiredAntiAffinity() []*NodeInfo
-	// ImageNodes returns how many nodes have an image.
+	// ImageNodes returns the number of nodes that have the image.
 	ImageNodes(image string) int
-	// CountPods returns a table, by NodeInfo.Slot, of how many pods of a namespace match a selector that has that text;
-	// pods that are being deleted do not count.
+	// CountPods returns the number of pods in namespace that match selector on each node, indexed by NodeInfo.Slot.
+	// Terminating pods are not counted.
 	CountPods(namespace string, selector Selector) []int32
-	// Domains numbers the values that the nodes have of a label. It is good for one scheduling cycle.
+	// Domains returns the topology domains of a label key. The result is valid for one scheduling cycle.
 	Domains(key string) *Domains
 }
 
-// Domains are the topology domains of one label, numbered. A node without the label is in the domain of the empty
-// value. The slices go by NodeInfo.Slot.
+// Domains numbers the topology domains of one label key. A node without the label belongs to the domain of the empty
+// value. The slices are indexed by NodeInfo.Slot.
 type Domains struct {
-	Of       []int32 // -1: no node
+	Of       []int32 // domain number of each node; -1 for an unused slot
 	Labelled []bool
 	Count    int
 }
 
-// Selector is a label selector with its text, which names it. CountPods counts nothing for an empty one, although it
-// matches everything (podtopologyspread/common.go countPodsMatchSelector).
+// Selector is a label selector with a string form that serves as its cache key. CountPods counts no pods for an empty
+// selector, even though it matches everything (podtopologyspread/common.go countPodsMatchSelector).
 type Selector struct {
 	Match func(labels map[string]string) bool
 	Text  string
 	Empty bool
 }
 
-// Listers read the informers' stores; what they find nothing for is nil. The rest is what else plugins ask the
-// scheduler.
+// Listers gives plugins access to the informer caches and other scheduler state. Lookups return nil if the object does
+// not exist.
 type Listers struct {
 	Services              func(namespace string) []*corev1.Service
 	ReplicationController func(namespace, name string) *corev1.ReplicationController
@@ -270,12 +273,12 @@ type Listers struct {
 	PersistentVolumes     func() []*corev1.PersistentVolume
 	PersistentVolume      func(name string) *corev1.PersistentVolume
 
-	// NominatedPodsOnNode returns the pods that wait for room on a node.
+	// NominatedPodsOnNode returns the pods that are nominated to a node.
 	NominatedPodsOnNode func(node string) []*PodInfo
-	// Preempting reports whether the victims of a pod are still being deleted.
+	// Preempting reports whether a pod's victims are still being deleted.
 	Preempting func(pod *corev1.Pod) bool
-	// RandomBelow draws a number from 0 to n-1.
+	// RandomBelow returns a random number from 0 to n-1.
 	RandomBelow func(n int) int
-	// Now is the wall clock in nanoseconds, by which a pod that has not started starts now.
+	// Now returns the wall clock time in nanoseconds. It is used as the start time of pods that have not started.
 	Now func() int64
 }

@@ -8,16 +8,17 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// PodInfo is a pod with what scheduling wants to know of it, computed once. The pod is shared and must not be changed.
+// PodInfo is a pod with its precomputed scheduling requirements. The pod is shared and must not be modified.
 type PodInfo struct {
 	Pod *corev1.Pod
 	*Demands
 }
 
-// Demands is what a pod asks for. It never changes: the pods of a template may share one.
+// Demands holds a pod's resource requests, host ports and affinities. It is immutable, so pods of one template can
+// share it.
 type Demands struct {
 	Requests Resource
-	// NonZero has the default requests where a container makes none; scores look at it.
+	// NonZero is Requests with defaults substituted for missing CPU and memory requests. It is used for scoring.
 	NonZero               Resource
 	HostPorts             []HostPort
 	RequiredNode          *RequiredNodeAffinity
@@ -28,7 +29,7 @@ type Demands struct {
 	PreferredAntiAffinity []WeightedAffinityTerm
 }
 
-// AffinityTerm is a term of a pod's affinity to other pods, parsed.
+// AffinityTerm is a parsed inter-pod affinity term.
 type AffinityTerm struct {
 	Namespaces        []string
 	NamespaceSelector labels.Selector
@@ -36,13 +37,13 @@ type AffinityTerm struct {
 	TopologyKey       string
 }
 
-// WeightedAffinityTerm is a preferred term.
+// WeightedAffinityTerm is a preferred inter-pod affinity term with its weight.
 type WeightedAffinityTerm struct {
 	AffinityTerm
 	Weight int64
 }
 
-// HostPort is a port of the node that a pod takes.
+// HostPort is a port that a pod occupies on its node.
 type HostPort struct {
 	IP       string
 	Protocol corev1.Protocol
@@ -51,7 +52,7 @@ type HostPort struct {
 
 const anyAddress = "0.0.0.0"
 
-// NewPodInfo reads a pod. It shares the demands of another, if there is one and it asks for the same.
+// NewPodInfo parses a pod. If like is not nil and equals the pod's demands, the result shares it.
 func NewPodInfo(pod *corev1.Pod, features *Features, like *Demands) *PodInfo {
 	demands := demandsOf(pod, features)
 	if like == nil || !like.Same(&demands) {
@@ -79,12 +80,12 @@ func demandsOf(pod *corev1.Pod, features *Features) Demands {
 	return d
 }
 
-// Same reports whether two pods ask for the same amounts and for nothing else, as most do.
+// Same reports whether d and other have equal resource requests and no other requirements, which is the common case.
 func (d *Demands) Same(other *Demands) bool {
 	return d.plain() && other.plain() && d.Requests.same(&other.Requests) && d.NonZero.same(&other.NonZero)
 }
 
-// plain reports whether only amounts are asked for.
+// hasOnlyRequests reports whether d has no requirements other than resource requests.
 func (d *Demands) plain() bool {
 	return len(d.HostPorts)+len(d.PreferredNode) == 0 && d.RequiredNode == nil && !d.hasAffinity()
 }
@@ -94,13 +95,13 @@ func (r *Resource) same(other *Resource) bool {
 		r.AllowedPodNumber == other.AllowedPodNumber && len(r.Scalar)+len(other.Scalar) == 0
 }
 
-// hasAffinity reports whether existing pods must ask this one when they are scored.
+// hasAffinity reports whether the pod has any inter-pod affinity or anti-affinity terms.
 func (d *Demands) hasAffinity() bool {
 	return len(d.RequiredAffinity)+len(d.RequiredAntiAffinity)+len(d.PreferredAffinity)+
 		len(d.PreferredAntiAffinity) > 0
 }
 
-// Priority returns a pod's priority, 0 by default.
+// Priority returns a pod's priority, or 0 if it is unset.
 func Priority(pod *corev1.Pod) int32 {
 	if pod.Spec.Priority != nil {
 		return *pod.Spec.Priority
@@ -108,7 +109,7 @@ func Priority(pod *corev1.Pod) int32 {
 	return 0
 }
 
-// RequiredAntiAffinityOf parses the terms by which a pod refuses others.
+// RequiredAntiAffinityOf parses a pod's required anti-affinity terms.
 func RequiredAntiAffinityOf(pod *corev1.Pod) []AffinityTerm {
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		return parseTerms(pod, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
@@ -116,7 +117,7 @@ func RequiredAntiAffinityOf(pod *corev1.Pod) []AffinityTerm {
 	return nil
 }
 
-// HostPortsOf returns the ports of its node that a pod takes.
+// HostPortsOf returns the host ports that a pod occupies.
 func HostPortsOf(pod *corev1.Pod) []HostPort { return hostPorts(&pod.Spec) }
 
 func hostPorts(spec *corev1.PodSpec) []HostPort {
@@ -150,13 +151,14 @@ func appendHostPorts(ports []HostPort, c *corev1.Container) []HostPort {
 	return ports
 }
 
-// Conflicts reports whether both cannot be taken on one node: the same port, and addresses that overlap.
+// Conflicts reports whether p and other cannot coexist on a node, because they have the same port and protocol and
+// overlapping addresses.
 func (p HostPort) Conflicts(other HostPort) bool {
 	return p.Port == other.Port && p.Protocol == other.Protocol &&
 		(p.IP == other.IP || p.IP == anyAddress || other.IP == anyAddress)
 }
 
-// PortsConflict reports whether any of the ports conflicts with one that is taken.
+// PortsConflict reports whether any wanted port conflicts with a taken one.
 func PortsConflict(wanted, taken []HostPort) bool {
 	for _, w := range wanted {
 		if slices.ContainsFunc(taken, w.Conflicts) {
@@ -195,7 +197,7 @@ func parseAffinityTerm(pod *corev1.Pod, term *corev1.PodAffinityTerm) AffinityTe
 	return t
 }
 
-// SelectorOf parses a label selector; one that is nil or invalid matches nothing.
+// SelectorOf parses a label selector. A nil or invalid selector matches nothing.
 func SelectorOf(s *metav1.LabelSelector) labels.Selector {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {
@@ -204,7 +206,7 @@ func SelectorOf(s *metav1.LabelSelector) labels.Selector {
 	return selector
 }
 
-// Matches reports whether the term speaks of the pod; namespaceLabels are those of the pod's namespace.
+// Matches reports whether the term selects pod. namespaceLabels are the labels of the pod's namespace.
 func (t *AffinityTerm) Matches(pod *corev1.Pod, namespaceLabels map[string]string) bool {
 	if !slices.Contains(t.Namespaces, pod.Namespace) && !t.NamespaceSelector.Matches(labels.Set(namespaceLabels)) {
 		return false
@@ -212,7 +214,7 @@ func (t *AffinityTerm) Matches(pod *corev1.Pod, namespaceLabels map[string]strin
 	return t.Selector.Matches(labels.Set(pod.Labels))
 }
 
-// MatchesAll reports whether all the terms, at least one, speak of the pod.
+// MatchesAll reports whether terms is not empty and all of them select pod.
 func MatchesAll(terms []AffinityTerm, pod *corev1.Pod, namespaceLabels map[string]string) bool {
 	for i := range terms {
 		if !terms[i].Matches(pod, namespaceLabels) {

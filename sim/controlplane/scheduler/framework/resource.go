@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	// DefaultMilliCPURequest is what a container without a CPU request counts for in scores
+	// DefaultMilliCPURequest is the CPU request assumed for scoring if a container has none
 	// (pkg/scheduler/util/pod_resources.go).
 	DefaultMilliCPURequest int64 = 100
-	// DefaultMemoryRequest is the same for memory: 200 MB.
+	// DefaultMemoryRequest is the memory request assumed for scoring if a container has none: 200 MiB.
 	DefaultMemoryRequest int64 = 200 * 1024 * 1024
 )
 
-// Resource is an amount of each resource: CPU in thousandths of a core, memory and ephemeral storage in bytes.
+// Resource holds an amount of each resource: CPU in millicores, and memory and ephemeral storage in bytes.
 type Resource struct {
 	MilliCPU         int64
 	Memory           int64
 	EphemeralStorage int64
 	AllowedPodNumber int64
-	Scalar           []ScalarResource // extended resources and huge pages, by name
+	Scalar           []ScalarResource // extended resources and huge pages, sorted by name
 }
 
 // ScalarResource is an amount of one extended resource.
@@ -31,16 +31,16 @@ type ScalarResource struct {
 	Quantity int64
 }
 
-// NewResource returns what a resource list says.
+// NewResource converts a ResourceList to a Resource.
 func NewResource(list corev1.ResourceList) Resource {
 	var r Resource
-	for name, quantity := range list { // any order: each name has its own field
+	for name, quantity := range list { // any order: each resource is set independently
 		r.set(name, valueOf(name, quantity))
 	}
 	return r
 }
 
-// Of returns the amount of one resource.
+// Get returns the amount of the named resource.
 func (r *Resource) Of(name corev1.ResourceName) int64 {
 	switch name {
 	case corev1.ResourceCPU:
@@ -60,12 +60,12 @@ func (r *Resource) Of(name corev1.ResourceName) int64 {
 	return 0
 }
 
-// IsZero reports whether nothing is asked for but a place among the pods.
+// IsZero reports whether all amounts other than the pod count are zero.
 func (r *Resource) IsZero() bool {
 	return r.MilliCPU == 0 && r.Memory == 0 && r.EphemeralStorage == 0 && len(r.Scalar) == 0
 }
 
-// Add adds sign (1 or -1) times other.
+// Add adds other to r if sign is 1, or subtracts it if sign is -1.
 func (r *Resource) Add(other *Resource, sign int64) {
 	r.MilliCPU += sign * other.MilliCPU
 	r.Memory += sign * other.Memory
@@ -75,7 +75,7 @@ func (r *Resource) Add(other *Resource, sign int64) {
 	}
 }
 
-// raise makes each amount at least that of other.
+// setMax sets each amount to the larger of its own value and that in other.
 func (r *Resource) raise(other *Resource) {
 	r.MilliCPU = max(r.MilliCPU, other.MilliCPU)
 	r.Memory = max(r.Memory, other.Memory)
@@ -123,9 +123,9 @@ func valueOf(name corev1.ResourceName, quantity resource.Quantity) int64 {
 	return quantity.Value()
 }
 
-// PodRequests returns what a pod asks for: the larger of its containers' sum and its largest init container, sidecars
-// counted as they run, plus overhead (component-helpers resource/helpers.go PodRequests, v0.36). With missing, a
-// container without a request for CPU or memory counts as the default one.
+// PodRequests returns a pod's total requests: the larger of the sum of its containers and its largest init container,
+// including the sidecars that run at that time, plus overhead (component-helpers resource/helpers.go PodRequests,
+// v0.36). If useDefaults is true, missing CPU and memory requests count as the defaults.
 func PodRequests(spec *corev1.PodSpec, features *Features, missing bool) Resource {
 	var total Resource
 	for i := range spec.Containers {
@@ -147,7 +147,7 @@ func PodRequests(spec *corev1.PodSpec, features *Features, missing bool) Resourc
 	}
 	total.raise(&init)
 	if features.PodLevelResources && spec.Resources != nil {
-		for name, quantity := range spec.Resources.Requests { // any order: each name has its own field
+		for name, quantity := range spec.Resources.Requests { // any order: each resource is set independently
 			total.set(name, valueOf(name, quantity))
 		}
 	}

@@ -10,11 +10,11 @@ import (
 	"ksim/sim/api"
 )
 
-// Models component-helpers scheduling/corev1 (helpers.go, nodeaffinity/nodeaffinity.go, v0.36). Leaves out: comparison
-// operators of tolerations (alpha).
+// Models taint and node affinity matching (component-helpers scheduling/corev1 helpers.go and
+// nodeaffinity/nodeaffinity.go, v0.36). Leaves out: comparison operators in tolerations (alpha).
 
-// FindUntoleratedTaint returns the first taint that keeps the pod off: of effect NoSchedule or NoExecute, not
-// tolerated.
+// FindUntoleratedTaint returns the first NoSchedule or NoExecute taint that tolerations do not tolerate, and whether
+// there is one.
 func FindUntoleratedTaint(taints []corev1.Taint, tolerations []corev1.Toleration) (*corev1.Taint, bool) {
 	for i := range taints {
 		taint := &taints[i]
@@ -28,11 +28,11 @@ func FindUntoleratedTaint(taints []corev1.Taint, tolerations []corev1.Toleration
 	return nil, false
 }
 
-// RequiredNodeAffinity is what a pod demands of a node's labels and name, parsed. nil demands nothing.
+// RequiredNodeAffinity is a pod's parsed nodeSelector and required node affinity. A nil value matches every node.
 type RequiredNodeAffinity struct {
 	labels map[string]string
-	terms  []nodeSelectorTerm // nil with hasTerms: matches nothing
-	has    bool               // there is a required node affinity
+	terms  []nodeSelectorTerm // if hasAffinity is set and terms is empty, no node matches
+	has    bool               // the pod has a required node affinity
 }
 
 type nodeSelectorTerm struct {
@@ -41,7 +41,8 @@ type nodeSelectorTerm struct {
 	invalid bool
 }
 
-// NewRequiredNodeAffinity parses a pod's nodeSelector and required node affinity; nil when it has neither.
+// NewRequiredNodeAffinity parses a pod's nodeSelector and required node affinity. It returns nil if the pod has
+// neither.
 func NewRequiredNodeAffinity(spec *corev1.PodSpec) *RequiredNodeAffinity {
 	required := requiredTerms(spec)
 	if len(spec.NodeSelector) == 0 && required == nil {
@@ -59,7 +60,8 @@ func NewRequiredNodeAffinity(spec *corev1.PodSpec) *RequiredNodeAffinity {
 	return a
 }
 
-// ReachesVolume reports whether a node can use a volume (component-helpers storage/volume CheckNodeAffinity, v0.36).
+// CanAccessVolume reports whether node satisfies the volume's node affinity (component-helpers storage/volume
+// CheckNodeAffinity, v0.36).
 func ReachesVolume(node *corev1.Node, volume *corev1.PersistentVolume) bool {
 	if volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return true
@@ -75,12 +77,12 @@ func requiredTerms(spec *corev1.PodSpec) *corev1.NodeSelector {
 	return spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 }
 
-// Match reports whether the node satisfies the demands. Terms are alternatives; what cannot be parsed matches nothing.
+// Match reports whether node matches the nodeSelector and at least one affinity term. An invalid term matches nothing.
 func (a *RequiredNodeAffinity) Match(node *corev1.Node) bool {
 	if a == nil {
 		return true
 	}
-	for key, value := range a.labels { // any order: all must hold
+	for key, value := range a.labels { // any order: every label must match
 		if got, ok := node.Labels[key]; !ok || got != value {
 			return false
 		}
@@ -96,7 +98,7 @@ func (a *RequiredNodeAffinity) Match(node *corev1.Node) bool {
 	return false
 }
 
-// parseTerm parses one term; ok is false for an empty one, which matches nothing.
+// parseTerm parses one node selector term. ok is false for an empty term, which matches nothing.
 func parseTerm(term *corev1.NodeSelectorTerm) (t nodeSelectorTerm, ok bool) {
 	if len(term.MatchExpressions) == 0 && len(term.MatchFields) == 0 {
 		return t, false
@@ -156,8 +158,9 @@ func (t *nodeSelectorTerm) match(node *corev1.Node) bool {
 	return t.fields == nil || t.fields.Matches(fields.Set{metav1.ObjectNameField: node.Name})
 }
 
-// RequiredNodeNames returns the nodes that every term names, and whether they do: then no other node needs a look.
-// An empty list with ok means that the terms contradict themselves (nodeaffinity plugin PreFilter).
+// RequiredNodeNames returns the nodes named by the required affinity terms. ok is true if every term names nodes, in
+// which case no other node can match. An empty list with ok means that the terms conflict (nodeaffinity plugin
+// PreFilter).
 func RequiredNodeNames(spec *corev1.PodSpec) (names []string, ok bool) {
 	required := requiredTerms(spec)
 	if required == nil || len(required.NodeSelectorTerms) == 0 {
@@ -202,7 +205,7 @@ func intersection(a, b []string) []string {
 	return both
 }
 
-// PreferredSchedulingTerms are a pod's preferences for nodes, parsed.
+// PreferredSchedulingTerms is a pod's parsed preferred node affinity.
 type PreferredSchedulingTerms []preferredTerm
 
 type preferredTerm struct {
@@ -210,7 +213,7 @@ type preferredTerm struct {
 	weight int64
 }
 
-// NewPreferredSchedulingTerms parses a pod's preferred node affinity; nil when there is none.
+// NewPreferredSchedulingTerms parses a pod's preferred node affinity. It returns nil if there is none.
 func NewPreferredSchedulingTerms(spec *corev1.PodSpec) PreferredSchedulingTerms {
 	if spec.Affinity == nil || spec.Affinity.NodeAffinity == nil {
 		return nil
@@ -225,7 +228,7 @@ func NewPreferredSchedulingTerms(spec *corev1.PodSpec) PreferredSchedulingTerms 
 	return terms
 }
 
-// Score adds the weights of the preferences that the node meets.
+// Score returns the total weight of the terms that node matches.
 func (terms PreferredSchedulingTerms) Score(node *corev1.Node) int64 {
 	var score int64
 	for i := range terms {

@@ -6,14 +6,14 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// BalancedAllocation prefers nodes whose shares of CPU and memory in use are, or become, alike.
+// BalancedAllocation prefers nodes whose CPU and memory utilization are, or would become, similar.
 //
 // Models kube-scheduler's NodeResourcesBalancedAllocation plugin over CPU and memory
-// (pkg/scheduler/framework/plugins/noderesources/balanced_allocation.go, v1.36, and the forms before it). Leaves out:
+// (pkg/scheduler/framework/plugins/noderesources/balanced_allocation.go, v1.36, and its earlier versions). Leaves out:
 // other resources.
 type BalancedAllocation struct{ features *fwk.Features }
 
-// whole is a share of 1: shares are counted in thousand millionths.
+// fullUtilization is a utilization of 100%. Utilization is a fixed-point number in billionths.
 const whole = 1_000_000_000
 
 var skipBalanced = fwk.NewStatus(fwk.Skip, balancedAllocation)
@@ -53,7 +53,8 @@ func (pl *BalancedAllocation) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *f
 	return fwk.MaxNodeScore/2 + (fwk.MaxNodeScore/2+with-without)/2
 }
 
-// balance is 100 less the standard deviation of the shares, in per cent: half the distance between two.
+// balanceScore returns 100 minus the standard deviation, in percent, of the CPU and memory utilization. For two values,
+// that is half their difference.
 func balance(cpu, memory int64, has *fwk.Resource) int64 {
 	if has.MilliCPU == 0 || has.Memory == 0 {
 		return fwk.MaxNodeScore
@@ -64,7 +65,7 @@ func balance(cpu, memory int64, has *fwk.Resource) int64 {
 
 func distance(a, b int64) int64 { return max(a-b, b-a) }
 
-// share is part of capacity, at most the whole.
+// utilization returns part as a fraction of capacity, capped at fullUtilization.
 func share(part, capacity int64) int64 {
 	if part >= capacity {
 		return whole

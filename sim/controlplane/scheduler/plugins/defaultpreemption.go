@@ -11,20 +11,20 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// DefaultPreemption finds a node where deleting pods of lower priority makes room for a pod, and the fewest and least
-// important such pods.
+// DefaultPreemption finds a node where deleting lower-priority pods makes room for a pod, choosing as few and as
+// unimportant victims as possible.
 //
 // Models kube-scheduler's DefaultPreemption plugin and the preemption package behind it
-// (pkg/scheduler/framework/plugins/defaultpreemption, pkg/scheduler/framework/preemption, v1.36). The scheduler
-// deletes the victims. Leaves out: extenders, pod groups.
+// (pkg/scheduler/framework/plugins/defaultpreemption, pkg/scheduler/framework/preemption, v1.36). The scheduler deletes
+// the victims. Leaves out: extenders, pod groups.
 type DefaultPreemption struct {
 	*fwk.Framework
 	features *fwk.Features
 }
 
 const (
-	// Of the nodes where preemption may help, at least so many are tried (apis/config/v1/defaults.go
-	// MinCandidateNodesPercentage, MinCandidateNodesAbsolute).
+	// Minimum number of preemption candidates, as a percentage of the eligible nodes and as an absolute number
+	// (apis/config/v1/defaults.go MinCandidateNodesPercentage, MinCandidateNodesAbsolute).
 	minCandidateNodesPercentage = 10
 	minCandidateNodesAbsolute   = 100
 )
@@ -38,7 +38,7 @@ var (
 		"waiting for the preemption for this pod to be finished")
 )
 
-// NewDefaultPreemption makes the plugin for a framework.
+// NewDefaultPreemption returns a DefaultPreemption plugin that uses fw to rerun the filters.
 func NewDefaultPreemption(fw *fwk.Framework, f *fwk.Features) *DefaultPreemption {
 	return &DefaultPreemption{fw, f}
 }
@@ -46,7 +46,7 @@ func NewDefaultPreemption(fw *fwk.Framework, f *fwk.Features) *DefaultPreemption
 // Name implements fwk.Plugin.
 func (pl *DefaultPreemption) Name() string { return defaultPreemption }
 
-// PreEnqueue holds a pod back while its victims are being deleted.
+// PreEnqueue keeps a pod out of the active queue while its victims are being deleted.
 func (pl *DefaultPreemption) PreEnqueue(pod *corev1.Pod) *fwk.Status {
 	if pl.features.AsyncPreemption && pl.Listers.Preempting(pod) {
 		return preempting
@@ -54,8 +54,8 @@ func (pl *DefaultPreemption) PreEnqueue(pod *corev1.Pod) *fwk.Status {
 	return nil
 }
 
-// EventsToRegister implements fwk.EnqueueExtensions: the deletion of a victim ends the holding back, and
-// whether it makes room is for the plugins to say that refused the pod.
+// EventsToRegister implements fwk.EnqueueExtensions. A victim's deletion ungates the pod, but the plugins that rejected
+// the pod decide whether to requeue it.
 func (pl *DefaultPreemption) EventsToRegister() []fwk.ClusterEventWithHint {
 	if !pl.features.AsyncPreemption {
 		return nil
@@ -66,10 +66,10 @@ func (pl *DefaultPreemption) EventsToRegister() []fwk.ClusterEventWithHint {
 	}
 }
 
-// candidate is a node with the pods that would have to go.
+// candidate is a node together with the pods that would have to be preempted from it.
 type candidate struct {
 	node          *fwk.NodeInfo
-	victims       []*corev1.Pod // those of broken budgets, or the most important, first
+	victims       []*corev1.Pod // most important first; before v1.32, pods that violate a PDB come first
 	pdbViolations int
 }
 
@@ -96,7 +96,7 @@ func (pl *DefaultPreemption) unschedulable(why string) *fwk.Status {
 	return fwk.NewStatus(fwk.Unschedulable, defaultPreemption, "preemption: "+why)
 }
 
-// ineligible returns why a pod may not preempt now, "" if it may.
+// ineligibleReason returns why a pod may not preempt now, or "" if it may.
 func (pl *DefaultPreemption) ineligible(pod *corev1.Pod, m *fwk.NodeToStatus) string {
 	if pod.Spec.PreemptionPolicy != nil && *pod.Spec.PreemptionPolicy == corev1.PreemptNever {
 		return "not eligible due to preemptionPolicy=Never."
@@ -117,7 +117,8 @@ func (pl *DefaultPreemption) ineligible(pod *corev1.Pod, m *fwk.NodeToStatus) st
 	return ""
 }
 
-// terminating reports whether a pod goes to make room; before v1.27 no matter why it goes.
+// isTerminatingVictim reports whether pod is terminating because it was preempted. Before v1.27, any terminating pod
+// counts.
 func (pl *DefaultPreemption) terminating(pod *corev1.Pod) bool {
 	if pod.DeletionTimestamp == nil {
 		return false
@@ -131,7 +132,8 @@ func (pl *DefaultPreemption) terminating(pod *corev1.Pod) bool {
 	})
 }
 
-// findCandidates tries nodes from a random one on until enough are found, and says of the others why not.
+// findCandidates tries nodes, starting at a random offset, until it has enough candidates. It records in statuses why
+// other nodes did not qualify.
 func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodInfo,
 	m, statuses *fwk.NodeToStatus) []candidate {
 	nodes := m.NodesForStatusCode(fwk.Unschedulable)
@@ -164,8 +166,8 @@ func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodI
 	return append(harmless, violating...)
 }
 
-// selectVictimsOnNode takes all pods of lower priority away from the node, which is a copy, and puts back as many as
-// possible: first those whose budget would be broken, the most important first.
+// selectVictimsOnNode removes all lower-priority pods from node, which must be a snapshot, then adds back as many as
+// possible. It tries pods that would violate a PDB first, and more important pods before less important ones.
 func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk.PodInfo,
 	node *fwk.NodeInfo, budgets []*policyv1.PodDisruptionBudget) (victims []*corev1.Pod, violations int, s *fwk.Status) {
 	var potential []*fwk.PodInfo
@@ -218,7 +220,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 	return victims, violations, nil
 }
 
-// moreImportant orders pods by priority, then by age (pkg/scheduler/util MoreImportantPod).
+// moreImportant orders pods by descending priority, then oldest first (pkg/scheduler/util MoreImportantPod).
 func (pl *DefaultPreemption) moreImportant(a, b *fwk.PodInfo) int {
 	if x, y := fwk.Priority(a.Pod), fwk.Priority(b.Pod); x != y || !pl.features.VictimsByAge {
 		return int(int64(y) - int64(x))
@@ -239,7 +241,7 @@ func (pl *DefaultPreemption) startTime(pod *corev1.Pod) int64 {
 	return pl.Listers.Now()
 }
 
-// splitByBudgets tells the pods whose eviction would break a budget from the others.
+// splitByPDBViolation splits pods into those whose eviction would violate a PDB and the rest.
 func splitByBudgets(pods []*fwk.PodInfo, budgets []*policyv1.PodDisruptionBudget) (violating, harmless []*fwk.PodInfo) {
 	allowed := make([]int32, len(budgets))
 	for i, budget := range budgets {
@@ -275,15 +277,16 @@ func guards(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
 	return !going
 }
 
-// pickOneNodeForPreemption prefers, in this order: fewest budgets broken, lowest highest priority of a victim, lowest
-// sum of priorities, fewest victims, the latest start of the oldest of the most important victims; then the first.
+// pickOneNodeForPreemption picks the best candidate by these criteria, in order: fewest PDB violations, lowest maximum
+// victim priority, lowest sum of priorities, fewest victims, and latest start time of the oldest highest-priority
+// victim. A remaining tie goes to the first candidate.
 func (pl *DefaultPreemption) pickOneNodeForPreemption(candidates []candidate) candidate {
 	scores := [...]func(*candidate) int64{
 		func(c *candidate) int64 { return -int64(c.pdbViolations) },
 		func(c *candidate) int64 { return -int64(fwk.Priority(c.victims[0])) },
 		func(c *candidate) int64 {
 			sum := int64(0)
-			for _, victim := range c.victims { // all made positive, so that more victims are never better
+			for _, victim := range c.victims { // shift priorities to be nonnegative, so that more victims are never better
 				sum += int64(fwk.Priority(victim)) + math.MaxInt32 + 1
 			}
 			return -sum
@@ -312,7 +315,7 @@ func (pl *DefaultPreemption) pickOneNodeForPreemption(candidates []candidate) ca
 	return left[0]
 }
 
-// earliestStart is when the oldest of the victims of the highest priority started.
+// earliestStart returns the start time of the oldest of the highest-priority victims.
 func (pl *DefaultPreemption) earliestStart(c *candidate) int64 {
 	if !pl.features.VictimsByAge {
 		return 0

@@ -1,15 +1,13 @@
-// Package plugins models the default plugins of kube-scheduler, one file each, with upstream's names, texts and
-// numbers.
+// Package plugins models kube-scheduler's default plugins, with upstream's names, messages and constants.
 //
-// It leaves out what needs volumes beyond unbound claims (VolumeRestrictions, NodeVolumeLimits, VolumeZone, the
-// choice of volumes in VolumeBinding), devices (DynamicResources has only its text) and arguments of plugins other
-// than the default ones.
+// It leaves out most volume plugins (VolumeRestrictions, NodeVolumeLimits, VolumeZone), devices (DynamicResources only
+// contributes its message) and non-default plugin arguments.
 //
-// What always holds: a plugin decides from the cycle's state and the pod alone, waits for nothing and keeps nothing
-// from one cycle to the next; its sums are whole numbers, where upstream's are floating point, rounded as upstream
-// does.
+// Invariants: a plugin's result depends only on the pod and the state of the cycle; plugins never block, and keep only
+// caches between cycles; scores are computed with integers where upstream uses floating point, and are rounded as
+// upstream does.
 //
-// It is driven by calls of the framework.
+// It is driven by calls from the framework.
 //
-// Start reading at Default, then TaintToleration as the shortest with all parts, then PodTopologySpread.
+// Start reading at Default, then TaintToleration, which is the shortest complete plugin, then PodTopologySpread.
 package plugins

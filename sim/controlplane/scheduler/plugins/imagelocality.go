@@ -8,7 +8,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// ImageLocality prefers nodes that have the pod's images, by their size and how many nodes have them.
+// ImageLocality prefers nodes that already have the pod's images, weighted by image size and by how many nodes have
+// them.
 //
 // Models kube-scheduler's ImageLocality plugin (pkg/scheduler/framework/plugins/imagelocality, v1.36). Leaves out:
 // image volumes.
@@ -18,7 +19,8 @@ type ImageLocality struct {
 }
 
 const (
-	// The sizes between which images count (image_locality.go minThreshold, maxContainerThreshold).
+	// The range of total image sizes that maps to the range of scores (image_locality.go minThreshold,
+	// maxContainerThreshold).
 	imageThresholdMin = 23 << 20
 	imageThresholdMax = 1000 << 20
 )
@@ -28,7 +30,7 @@ var skipImages = fwk.NewStatus(fwk.Skip, imageLocality)
 // Name implements fwk.Plugin.
 func (pl ImageLocality) Name() string { return imageLocality }
 
-// PreScore leaves the plugin out when no node tells of one of the pod's images.
+// PreScore skips the plugin if no node has any of the pod's images.
 func (pl ImageLocality) PreScore(_ *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
 	spec := &pod.Pod.Spec
 	for _, containers := range [...][]corev1.Container{spec.InitContainers, spec.Containers} {
@@ -65,7 +67,8 @@ func (pl ImageLocality) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.Nod
 	return pl.features.MaxNodeScore * (sum - imageThresholdMin) / (most - imageThresholdMin)
 }
 
-// imageBucket is the score of v1.11 (K@1.11:algorithm/priorities/image_locality.go calculateScoreFromSize).
+// legacyImageScore returns the v1.11 score for a total image size (K@1.11:algorithm/priorities/image_locality.go
+// calculateScoreFromSize).
 func imageBucket(sum int64) int64 {
 	switch {
 	case sum < imageThresholdMin:
@@ -76,7 +79,7 @@ func imageBucket(sum int64) int64 {
 	return 10*(sum-imageThresholdMin)/(imageThresholdMax-imageThresholdMin) + 1
 }
 
-// tagged is the image's name as nodes tell it.
+// normalizedImageName adds the :latest tag to an untagged image, to match the names that nodes report.
 func tagged(image string) string {
 	if strings.LastIndex(image, ":") <= strings.LastIndex(image, "/") {
 		image += ":latest"
@@ -84,7 +87,8 @@ func tagged(image string) string {
 	return image
 }
 
-// scaled is the image's size, less for one that few nodes have: pods should not gather on them.
+// scaledSize returns the image's size on node, scaled by the fraction of nodes that have it, so that pods do not pile
+// up on a few nodes.
 func (pl ImageLocality) scaled(image string, node *fwk.NodeInfo) int64 {
 	image = tagged(image)
 	size, has := node.Images[image]

@@ -9,8 +9,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// InterPodAffinity keeps pods near the pods that they ask for, away from those they refuse and from those that refuse
-// them, and scores preferences on both sides.
+// InterPodAffinity enforces a pod's required affinity and anti-affinity, and the required anti-affinity of existing
+// pods. It also scores the preferences of both.
 //
 // Models kube-scheduler's InterPodAffinity plugin (pkg/scheduler/framework/plugins/interpodaffinity, v1.36). Leaves
 // out: arguments (hardPodAffinityWeight is 1).
@@ -22,12 +22,12 @@ type InterPodAffinity struct {
 	notNear, tooNear, refused *fwk.Status
 }
 
-// hardPodAffinityWeight is what an existing pod's required affinity counts for in scores (apis/config/v1/defaults.go).
+// hardPodAffinityWeight is the scoring weight of an existing pod's required affinity (apis/config/v1/defaults.go).
 const hardPodAffinityWeight = 1
 
 func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 	status := func(code fwk.Code, reason string) *fwk.Status {
-		switch { // up to 1.21.0 two reasons, and the first may have changed
+		switch { // up to v1.21.0 there are two reasons, and the wording of the first varies
 		case f.Minor < 21:
 			return fwk.NewStatus(code, interPodAffinity, "node(s) didn't match pod affinity/anti-affinity", reason)
 		case f.Minor < 22:
@@ -36,7 +36,7 @@ func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 		return fwk.NewStatus(code, interPodAffinity, reason)
 	}
 	unresolvable := fwk.UnschedulableAndUnresolvable
-	if f.Minor < 12 { // K@1.11, K@1.12:pkg/scheduler/core/generic_scheduler.go nodesWherePreemptionMightHelp
+	if f.Minor < 12 { // before v1.12, preemption still tried such nodes (K@1.11, K@1.12:pkg/scheduler/core/generic_scheduler.go nodesWherePreemptionMightHelp)
 		unresolvable = fwk.Unschedulable
 	}
 	return &InterPodAffinity{Handle: fw.Handle, listers: fw.Listers, features: f,
@@ -50,7 +50,7 @@ func (pl *InterPodAffinity) Name() string { return interPodAffinity }
 
 type topologyPair struct{ key, value string }
 
-// termCounts counts, by domain, the pods that terms speak of. Domains without any are left out.
+// termCounts counts the pods that match affinity terms, by topology domain. Domains with a count of zero are omitted.
 type termCounts map[topologyPair]int64
 
 func (m termCounts) add(node *fwk.NodeInfo, key string, n int64) {
@@ -67,18 +67,18 @@ func (m termCounts) add(node *fwk.NodeInfo, key string, n int64) {
 
 func (m termCounts) clone() termCounts {
 	c := make(termCounts, len(m))
-	for pair, n := range m { // any order: a copy
+	for pair, n := range m { // any order: entries are copied into another map
 		c[pair] = n
 	}
 	return c
 }
 
-// affinityFilterState is what PreFilter found.
+// affinityFilterState is the state that InterPodAffinity's PreFilter computes for its Filter.
 type affinityFilterState struct {
-	affinity, anti   []fwk.AffinityTerm // the pod's, with the namespaces that their selectors match now
-	namespaceLabels  map[string]string  // of the pod's namespace
-	refusing         termCounts         // existing pods that refuse the pod
-	wanted, unwanted termCounts         // existing pods that the pod asks for and refuses
+	affinity, anti   []fwk.AffinityTerm // the pod's required terms, with namespace selectors resolved
+	namespaceLabels  map[string]string  // labels of the pod's namespace
+	refusing         termCounts         // existing pods whose anti-affinity matches the pod
+	wanted, unwanted termCounts         // existing pods that match the pod's affinity and anti-affinity terms
 }
 
 // Clone implements fwk.StateData.
@@ -90,7 +90,7 @@ func (s *affinityFilterState) Clone() fwk.StateData {
 	return &c
 }
 
-// count counts a pod on a node in (1) or out (-1).
+// count adds an existing pod on node to the counts (n is 1) or removes it (n is -1).
 func (s *affinityFilterState) count(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
 	s.countRefusing(pod, existing, node, n)
 	if fwk.MatchesAll(s.affinity, existing.Pod, nil) {
@@ -114,7 +114,7 @@ func (s *affinityFilterState) countRefusing(pod, existing *fwk.PodInfo, node *fw
 	}
 }
 
-// PreFilter counts the pods that matter in each domain.
+// PreFilter counts the relevant existing pods in each topology domain.
 func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
 	refusers := pl.NodesWithRequiredAntiAffinity()
 	own := len(pod.RequiredAffinity)+len(pod.RequiredAntiAffinity) > 0
@@ -134,7 +134,7 @@ func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) (
 	}
 	if own {
 		refusing := s.refusing
-		s.refusing = termCounts{} // counted already
+		s.refusing = termCounts{} // discard this pass's counts, which were already computed above
 		for _, node := range pl.Nodes() {
 			for _, existing := range node.Pods {
 				s.count(pod, existing, node, 1)
@@ -155,7 +155,7 @@ func (pl *InterPodAffinity) namespaceLabels(name string) map[string]string {
 	return nil
 }
 
-// resolve replaces namespace selectors by the namespaces that they match now.
+// resolve replaces the namespace selectors in terms with the namespaces that they currently match.
 func (pl *InterPodAffinity) resolve(terms []fwk.AffinityTerm) []fwk.AffinityTerm {
 	var resolved []fwk.AffinityTerm
 	for i := range terms {
@@ -166,7 +166,7 @@ func (pl *InterPodAffinity) resolve(terms []fwk.AffinityTerm) []fwk.AffinityTerm
 
 func (pl *InterPodAffinity) resolveTerm(term fwk.AffinityTerm) fwk.AffinityTerm {
 	if _, selects := term.NamespaceSelector.Requirements(); !selects || term.NamespaceSelector.Empty() {
-		return term // none, or all
+		return term // the selector matches no namespaces or all of them
 	}
 	names := append([]string(nil), term.Namespaces...)
 	for _, namespace := range pl.listers.Namespaces() {
@@ -192,7 +192,7 @@ func (pl *InterPodAffinity) RemovePod(state *fwk.CycleState, pod, removed *fwk.P
 func (pl *InterPodAffinity) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
 	s := state.Read(fwk.InterPodAffinityFilter).(*affinityFilterState)
 	switch {
-	case pl.features.Minor < 19 && s.isRefused(node): // 1.18.0 looked at this first
+	case pl.features.Minor < 19 && s.isRefused(node): // up to v1.18, existing pods' anti-affinity is checked first
 		return pl.refused
 	case !s.near(pod, node):
 		return pl.notNear
@@ -204,8 +204,8 @@ func (pl *InterPodAffinity) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node
 	return nil
 }
 
-// near reports whether the node's domains have the pods that the pod asks for. The first of a group that asks for its
-// own kind is let in anywhere: nobody else could be there before it.
+// satisfiesAffinity reports whether the node's domains contain the pods that the pod's affinity requires. The first pod
+// of a group with affinity to itself may go anywhere, because it could otherwise never be scheduled.
 func (s *affinityFilterState) near(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	exist := true
 	for i := range s.affinity {
@@ -229,7 +229,7 @@ func (s *affinityFilterState) any(counts termCounts, terms []fwk.AffinityTerm, n
 }
 
 func (s *affinityFilterState) isRefused(node *fwk.NodeInfo) bool {
-	for pair, n := range s.refusing { // any order: one is enough
+	for pair, n := range s.refusing { // any order: any single match gives the same result
 		if value, has := node.Label(pair.key); has && value == pair.value && n > 0 {
 			return true
 		}
@@ -237,9 +237,9 @@ func (s *affinityFilterState) isRefused(node *fwk.NodeInfo) bool {
 	return false
 }
 
-// affinityScoreState is what preferences add up to by domain.
+// affinityScoreState holds the summed affinity weights of each topology domain.
 type affinityScoreState struct {
-	keys   []string // topology keys, in the order of their first use
+	keys   []string // topology keys, in order of first use
 	scores termCounts
 }
 
@@ -268,7 +268,7 @@ func (s *affinityScoreState) learn(key string) {
 	s.keys = append(s.keys, key)
 }
 
-// PreScore adds the preferences up: the pod's for existing pods, and theirs for the pod.
+// PreScore sums the weights of the pod's preferences for existing pods and of their preferences for the pod.
 func (pl *InterPodAffinity) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
 	own := len(pod.PreferredAffinity)+len(pod.PreferredAntiAffinity) > 0
 	nodes := pl.NodesWithAffinity()
@@ -322,7 +322,7 @@ func (pl *InterPodAffinity) resolveWeighted(terms []fwk.WeightedAffinityTerm) []
 	return resolved
 }
 
-// Score adds up the node's domains.
+// Score returns the sum of the scores of the node's topology domains.
 func (pl *InterPodAffinity) Score(state *fwk.CycleState, _ *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	s := state.Read(fwk.InterPodAffinityScore).(*affinityScoreState)
 	score := int64(0)
@@ -334,7 +334,7 @@ func (pl *InterPodAffinity) Score(state *fwk.CycleState, _ *fwk.PodInfo, node *f
 	return score
 }
 
-// NormalizeScore spreads the scores from nothing to the most.
+// NormalizeScore scales the scores to the range 0 to MaxNodeScore.
 func (pl *InterPodAffinity) NormalizeScore(_ *fwk.CycleState, _ []*fwk.NodeInfo, scores []int64) {
 	lowest, highest := int64(math.MaxInt64), int64(math.MinInt64)
 	if pl.features.AffinityFromZero {

@@ -5,8 +5,8 @@ import fwk "ksim/sim/controlplane/scheduler/framework"
 // NodeAffinity keeps pods off nodes that do not match their nodeSelector and required node affinity, and scores
 // preferred node affinity.
 //
-// Models kube-scheduler's NodeAffinity plugin (pkg/scheduler/framework/plugins/nodeaffinity, v1.36). Leaves out: added
-// affinity of a profile.
+// Models kube-scheduler's NodeAffinity plugin (pkg/scheduler/framework/plugins/nodeaffinity, v1.36). Leaves out: a
+// profile's addedAffinity.
 type NodeAffinity struct {
 	features           *fwk.Features
 	mismatch, conflict *fwk.Status
@@ -16,7 +16,7 @@ var skipNodeAffinity = fwk.NewStatus(fwk.Skip, nodeAffinity)
 
 func newNodeAffinity(f *fwk.Features) *NodeAffinity {
 	reason := "node(s) didn't match Pod's node affinity/selector"
-	switch { // the texts of 1.19.0, 1.20.0 and 1.21.0
+	switch { // messages as of v1.19.0, v1.20.0 and v1.21.0
 	case f.Minor < 20:
 		reason = "node(s) didn't match node selector"
 	case f.Minor < 21:
@@ -31,7 +31,8 @@ func newNodeAffinity(f *fwk.Features) *NodeAffinity {
 // Name implements fwk.Plugin.
 func (pl *NodeAffinity) Name() string { return nodeAffinity }
 
-// PreFilter implements fwk.PreFilterPlugin: a DaemonSet's pod names its node, and no other is looked at.
+// PreFilter implements fwk.PreFilterPlugin. If the pod names its nodes, as DaemonSet pods do, only those nodes are
+// considered.
 func (pl *NodeAffinity) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
 	if pod.RequiredNode == nil {
 		return nil, skipNodeAffinity
@@ -62,7 +63,7 @@ func (pl *NodeAffinity) PreScore(_ *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.N
 	return nil
 }
 
-// Score adds the weights of the preferences that the node meets.
+// Score returns the total weight of the preferred terms that the node matches.
 func (pl *NodeAffinity) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	return pod.PreferredNode.Score(node.Node())
 }

@@ -2,7 +2,7 @@ package plugins
 
 import fwk "ksim/sim/controlplane/scheduler/framework"
 
-// NodeName keeps a pod that names its node off all others.
+// NodeName restricts a pod with spec.nodeName to that node.
 //
 // Models kube-scheduler's NodeName plugin (pkg/scheduler/framework/plugins/nodename, v1.36).
 type NodeName struct{}
@@ -15,7 +15,7 @@ func (NodeName) Name() string { return nodeName }
 
 var skipNodeName = fwk.NewStatus(fwk.Skip, nodeName)
 
-// PreFilter leaves the filter out for a pod that names no node.
+// PreFilter skips the filter for a pod without spec.nodeName.
 func (NodeName) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
 	if pod.Pod.Spec.NodeName == "" {
 		return nil, skipNodeName

@@ -6,7 +6,7 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// NodePorts keeps pods off nodes whose ports they want and another pod has.
+// NodePorts keeps pods off nodes where their host ports are already in use.
 //
 // Models kube-scheduler's NodePorts plugin (pkg/scheduler/framework/plugins/nodeports, v1.36).
 type NodePorts struct{}
@@ -47,7 +47,7 @@ func (NodePorts) EventsToRegister() []fwk.ClusterEventWithHint {
 	}
 }
 
-// wasPlaced reports whether a pod counted on a node, or was about to.
+// isAssignedOrNominated reports whether pod is bound or nominated to a node.
 func wasPlaced(pod *corev1.Pod) bool {
 	return pod.Spec.NodeName != "" || pod.Status.NominatedNodeName != ""
 }

@@ -8,15 +8,15 @@ import (
 
 // Fit keeps pods off nodes without room for their requests, and prefers the node that would be least allocated.
 //
-// Models kube-scheduler's NodeResourcesFit plugin with its default strategy LeastAllocated over CPU and memory,
-// weight 1 each (pkg/scheduler/framework/plugins/noderesources/fit.go, least_allocated.go, v1.36). Leaves out: other
-// strategies, ignored resources, in-place resizing, extended resources that devices back.
+// Models kube-scheduler's NodeResourcesFit plugin with its default strategy LeastAllocated over CPU and memory, weight
+// 1 each (pkg/scheduler/framework/plugins/noderesources/fit.go, least_allocated.go, v1.36). Leaves out: other
+// strategies, ignored resources, in-place resizing, extended resources backed by devices.
 type Fit struct {
 	features *fwk.Features
 	known    map[lack]*fwk.Status
 }
 
-// lack is a set of the resources that a node has too little of.
+// shortage is a bit set of the resources that a node has too little of.
 type lack uint8
 
 const (
@@ -24,7 +24,7 @@ const (
 	lackCPU
 	lackMemory
 	lackStorage
-	tooSmall // even when empty
+	tooSmall // the pod would not fit even on the empty node
 )
 
 func newFit(f *fwk.Features) *Fit {
@@ -75,7 +75,8 @@ func (pl *Fit) status(missing lack, scalars []string) *fwk.Status {
 	return fwk.NewStatus(code, nodeResourcesFit, reasons...)
 }
 
-// lacks returns what the node has too little of for the pod, extended resources by name.
+// insufficientResources returns the resources that node has too little of for pod. Extended resources are returned by
+// name.
 func lacks(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing lack, scalars []string) {
 	request := &pod.Requests
 	has := &node.Allocatable
@@ -106,7 +107,7 @@ func lacks(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing lack, scalars []string
 	return missing, scalars
 }
 
-// Score is the mean share of CPU and memory that would stay free.
+// Score returns the average fraction of CPU and memory that would remain free on the node, scaled to MaxNodeScore.
 func (pl *Fit) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	if node.FreeFor != pod.Demands {
 		node.Free, node.FreeFor = pl.free(pod, node), pod.Demands
@@ -155,7 +156,8 @@ func (pl *Fit) EventsToRegister() []fwk.ClusterEventWithHint {
 	}
 }
 
-// nodeNowFits reports whether the pod fits on the node when empty, and one of the resources that it wants has grown.
+// nodeNowFits reports whether the pod would fit on the empty node, and the node is new or has gained a resource that
+// the pod requests.
 func nodeNowFits(pod *fwk.PodInfo, old, node *corev1.Node) bool {
 	info := fwk.NewNodeInfo()
 	info.SetNode(node)

@@ -7,7 +7,7 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// NodeUnschedulable keeps pods off cordoned nodes unless they tolerate the taint that goes with it.
+// NodeUnschedulable keeps pods off cordoned nodes unless they tolerate the unschedulable taint.
 //
 // Models kube-scheduler's NodeUnschedulable plugin (pkg/scheduler/framework/plugins/nodeunschedulable, v1.36).
 type NodeUnschedulable struct{}

@@ -17,7 +17,7 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// bench is a framework with the default plugins over a cache that tests fill.
+// fixture is a test framework with the default plugins and a cache that the test fills.
 type bench struct {
 	*fwk.Framework
 	cache    *cache.Cache
@@ -57,7 +57,7 @@ func quantity(text string) resource.Quantity { return resource.MustParse(text) }
 
 func (b *bench) node(name string, labels map[string]string, change ...func(*corev1.Node)) *fwk.NodeInfo {
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}}
-	for key, value := range labels { // any order: a copy
+	for key, value := range labels { // any order: entries are copied into another map
 		n.Labels[key] = value
 	}
 	n.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: quantity("4"), corev1.ResourceMemory: quantity("8Gi"),
@@ -98,7 +98,7 @@ func labelled(key, value string) func(*corev1.Pod) {
 
 func runsOn(node string) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.NodeName = node } }
 
-// filter returns the reasons by which a pod is refused on a node, nil if it is not.
+// filter returns the reasons why a pod is rejected on a node, or nil if it fits.
 func (b *bench) filter(p *corev1.Pod, node string) (reasons []string, code fwk.Code) {
 	state, info := &fwk.CycleState{}, fwk.NewPodInfo(p, b.features, nil)
 	if _, _, s := b.RunPreFilterPlugins(state, info); s != nil {
@@ -110,7 +110,7 @@ func (b *bench) filter(p *corev1.Pod, node string) (reasons []string, code fwk.C
 	return nil, fwk.Success
 }
 
-// scores returns the normalised scores of one plugin by node.
+// scores returns one plugin's normalized scores by node name, or nil if the plugin skips the pod.
 func (b *bench) scores(t *testing.T, plugin string, p *corev1.Pod) map[string]int64 {
 	for _, w := range Default(b.Framework, b.features) {
 		if w.Name() != plugin {
@@ -257,7 +257,8 @@ func TestTooManyPods(t *testing.T) {
 	assert.Equal(t, []string{"Too many pods"}, reasons)
 }
 
-// What a pod asks for: its containers together or its largest init container, with the sidecars that run by then.
+// A pod's requests are the larger of the sum of its containers and its largest init container, including the sidecars
+// that run at that time.
 func TestPodRequests(t *testing.T) {
 	always := corev1.ContainerRestartPolicyAlways
 	cpu := func(n string) corev1.Container {
@@ -288,7 +289,7 @@ func TestPodRequests(t *testing.T) {
 	assert.Equal(t, int64(400<<20), r.Memory)
 }
 
-// The scores of upstream's tests (noderesources/least_allocated_test.go, balanced_allocation_test.go).
+// The expected scores come from upstream's tests (noderesources/least_allocated_test.go, balanced_allocation_test.go).
 func TestResourceScores(t *testing.T) {
 	b := newBench(36)
 	machine := func(cpu, memory string) func(*corev1.Node) {
@@ -300,9 +301,10 @@ func TestResourceScores(t *testing.T) {
 	b.node("small", nil, machine("4", "10000"))
 	b.node("big", nil, machine("6", "10000"))
 	pod := podOf("p", asks("3", "5000"))
-	// small: cpu (4000-3000)*100/4000 = 25, memory 50; big: cpu 50, memory 50
+	// Node small scores (4000-3000)*100/4000 = 25 for CPU and 50 for memory. Node big scores 50 for both.
 	assert.Equal(t, map[string]int64{"small": 37, "big": 50}, b.scores(t, nodeResourcesFit, pod))
-	// small: |0.75-0.5|/2 = 0.125 -> 87; without 100: 50 + (50+87-100)/2; big: balanced before and after
+	// Node small has a deviation of |0.75-0.5|/2 = 0.125, so its balance drops from 100 to 87 and it scores 50 +
+	// (50+87-100)/2. Node big stays balanced.
 	assert.Equal(t, map[string]int64{"small": 68, "big": 75}, b.scores(t, balancedAllocation, pod))
 	assert.Nil(t, b.scores(t, balancedAllocation, podOf("p")), "best effort")
 
@@ -312,7 +314,7 @@ func TestResourceScores(t *testing.T) {
 	assert.Equal(t, map[string]int64{"small": 87, "big": 100}, old.scores(t, balancedAllocation, pod))
 }
 
-// What is free on a node is worked out once for pods that ask alike, and again when it has changed.
+// A node's fit score is computed once for pods with equal requests, and recomputed when the node changes.
 func TestFreeRoomIsRememberedWhileItIsTheSame(t *testing.T) {
 	b := newBench(36)
 	n := b.node("n", nil)
@@ -347,6 +349,6 @@ func TestPreferences(t *testing.T) {
 	})
 	assert.Equal(t, map[string]int64{"a": 100, "b": 25, "c": 0}, b.scores(t, nodeAffinity, p))
 	assert.Equal(t, map[string]int64{"a": 100, "b": 100, "c": 0}, b.scores(t, taintToleration, p))
-	// 1500 MiB on one of three nodes counts as 500 MiB: (500-23)/(1000-23)
+	// A 1500 MiB image on one of three nodes counts as 500 MiB, so the score is 100*(500-23)/(1000-23).
 	assert.Equal(t, map[string]int64{"a": 0, "b": 0, "c": 48}, b.scores(t, imageLocality, p))
 }

@@ -11,8 +11,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// PodTopologySpread keeps the numbers of matching pods in topology domains close to each other: hard constraints as a
-// filter, soft ones and the system's defaults as a score (podtopologyspread_score.go).
+// PodTopologySpread spreads matching pods evenly over topology domains. Hard constraints are a filter; soft constraints
+// and the system defaults are a score (podtopologyspread_score.go).
 //
 // Models kube-scheduler's PodTopologySpread plugin (pkg/scheduler/framework/plugins/podtopologyspread, v1.36). Leaves
 // out: default constraints set by an administrator.
@@ -23,10 +23,10 @@ type PodTopologySpread struct {
 
 	unbalanced, unlabelled *fwk.Status
 
-	defaults map[types.UID]defaults // by controller, of pods without a Service
+	defaults map[types.UID]defaults // cached default constraints of pods without a Service, by controller UID
 }
 
-// spreadConstraint is a constraint, parsed.
+// spreadConstraint is a parsed topology spread constraint.
 type spreadConstraint struct {
 	maxSkew       int64
 	topologyKey   string
@@ -34,7 +34,7 @@ type spreadConstraint struct {
 	minDomains    int
 	honorAffinity bool
 	honorTaints   bool
-	place         int // of its counts: that of the first of its key where these are counted together
+	place         int // index of this constraint's counts; before v1.33, shared by constraints with the same key
 }
 
 func newPodTopologySpread(fw *fwk.Framework, f *fwk.Features) *PodTopologySpread {
@@ -43,7 +43,7 @@ func newPodTopologySpread(fw *fwk.Framework, f *fwk.Features) *PodTopologySpread
 		unbalanced: fwk.NewStatus(fwk.Unschedulable, podTopologySpread, reason),
 		unlabelled: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, podTopologySpread,
 			reason+" (missing required label)")}
-	if f.Minor < 19 { // 1.18.0
+	if f.Minor < 19 { // up to v1.18, a missing label has no separate reason
 		pl.unlabelled = pl.unbalanced
 	}
 	return pl
@@ -52,7 +52,7 @@ func newPodTopologySpread(fw *fwk.Framework, f *fwk.Features) *PodTopologySpread
 // Name implements fwk.Plugin.
 func (pl *PodTopologySpread) Name() string { return podTopologySpread }
 
-// constraints parses the pod's own constraints of one kind.
+// constraints parses the pod's own constraints that have the given whenUnsatisfiable value.
 func (pl *PodTopologySpread) constraints(
 	pod *corev1.Pod, kind corev1.UnsatisfiableConstraintAction,
 ) []spreadConstraint {
@@ -63,7 +63,7 @@ func (pl *PodTopologySpread) constraints(
 			continue
 		}
 		selector := fwk.SelectorOf(c.LabelSelector)
-		if pl.features.Minor >= 27 { // MatchLabelKeysInPodTopologySpread, beta on 1.27
+		if pl.features.Minor >= 27 { // MatchLabelKeysInPodTopologySpread is beta and on by default since v1.27
 			selector = withLabelKeys(selector, c.MatchLabelKeys, pod.Labels)
 		}
 		s := spreadConstraint{maxSkew: int64(c.MaxSkew), topologyKey: c.TopologyKey, selector: selectorOf(selector),
@@ -83,7 +83,8 @@ func (pl *PodTopologySpread) constraints(
 	return parsed
 }
 
-// placeOf is where a further constraint of a topology key is counted together with the first one of it.
+// countsIndexFor returns the index of the first constraint with the given topology key, or len(constraints) if there is
+// none.
 func placeOf(key string, constraints []spreadConstraint) int {
 	for i := range constraints {
 		if constraints[i].topologyKey == key {
@@ -93,7 +94,7 @@ func placeOf(key string, constraints []spreadConstraint) int {
 	return len(constraints)
 }
 
-// withLabelKeys narrows a selector to the pod's own values of some labels.
+// withLabelKeys narrows selector to pods that have the same values as podLabels for the given keys (matchLabelKeys).
 func withLabelKeys(selector labels.Selector, keys []string, of map[string]string) labels.Selector {
 	own := labels.Set{}
 	for _, key := range keys {
@@ -108,17 +109,17 @@ func withLabelKeys(selector labels.Selector, keys []string, of map[string]string
 	return labels.SelectorFromSet(own).Add(requirements...)
 }
 
-// selectorOf wraps a selector.
+// selectorOf converts a label selector to a fwk.Selector.
 func selectorOf(s labels.Selector) fwk.Selector {
 	text := s.String()
 	if _, selectable := s.Requirements(); !selectable {
-		text = "<nothing>" // labels.Nothing has the same text as labels.Everything
+		text = "<nothing>" // labels.Nothing and labels.Everything have the same string form
 	}
 	return fwk.Selector{Text: text, Empty: s.Empty(),
 		Match: func(set map[string]string) bool { return s.Matches(labels.Set(set)) }}
 }
 
-// includes reports whether a node counts for a constraint of the pod.
+// includes reports whether node counts toward the constraint, according to its node inclusion policies.
 func (c *spreadConstraint) includes(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	if c.honorAffinity && !pod.RequiredNode.Match(node.Node()) {
 		return false
@@ -139,7 +140,7 @@ func hasTopologies(node *fwk.NodeInfo, constraints []spreadConstraint) bool {
 	return true
 }
 
-// spreadFilterState is how many matching pods each domain has, by the place of a constraint.
+// spreadFilterState holds the number of matching pods in each domain, indexed by a constraint's countsIndex.
 type spreadFilterState struct {
 	constraints []spreadConstraint
 	counts      []map[string]int64
@@ -156,8 +157,8 @@ func (s *spreadFilterState) Clone() fwk.StateData {
 	return c
 }
 
-// criticalPaths are the domain with the fewest matching pods and the one after it. The second is only a bound: it is
-// what the first may become when a pod is added to it or taken away.
+// criticalPaths tracks the two domains with the fewest matching pods. The first is exact. The second is only a bound,
+// which may become the minimum when a pod is added or removed.
 type criticalPaths [2]struct {
 	value string
 	count int64
@@ -188,7 +189,7 @@ func (p *criticalPaths) update(value string, count int64) {
 	}
 }
 
-// PreFilter counts the matching pods of each domain.
+// PreFilter counts the matching pods in each topology domain.
 func (pl *PodTopologySpread) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
 	if len(pod.Pod.Spec.TopologySpreadConstraints) == 0 {
 		return nil, skipSpread
@@ -205,7 +206,7 @@ func (pl *PodTopologySpread) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) 
 	pl.count(s, pod)
 	for i := range constraints {
 		s.fewest[i] = newCriticalPaths()
-		for _, node := range pl.Nodes() { // in the order of nodes, each domain at its first
+		for _, node := range pl.Nodes() { // iterate over nodes rather than the map, for a deterministic order
 			value, has := node.Label(constraints[i].topologyKey)
 			if count, counted := s.counts[i][value]; has && counted {
 				s.fewest[i].update(value, count)
@@ -216,7 +217,7 @@ func (pl *PodTopologySpread) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) 
 	return nil, nil
 }
 
-// count fills in the counts.
+// count fills in s.counts with the number of matching pods in each domain.
 func (pl *PodTopologySpread) count(s *spreadFilterState, pod *fwk.PodInfo) {
 	constraints := s.constraints
 	tables := pl.tables(pod.Pod.Namespace, constraints)
@@ -251,7 +252,7 @@ func (pl *PodTopologySpread) count(s *spreadFilterState, pod *fwk.PodInfo) {
 	}
 }
 
-// counted reports whether one of the later constraints counts a node in the place of c.
+// isOverriddenByLater reports whether a later constraint shares its counts with c and also includes node.
 func counted(later []spreadConstraint, c *spreadConstraint, pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	for i := range later {
 		if later[i].place == c.place && later[i].includes(pod, node) {
@@ -297,7 +298,7 @@ func updateSpread(state *fwk.CycleState, pod, changed *fwk.PodInfo, node *fwk.No
 	}
 }
 
-// Filter refuses nodes in whose domain the pod would be one too many.
+// Filter rejects a node if placing the pod in its domain would exceed maxSkew.
 func (pl *PodTopologySpread) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
 	s := state.Read(fwk.PodTopologySpreadFilter).(*spreadFilterState)
 	for i := range s.constraints {

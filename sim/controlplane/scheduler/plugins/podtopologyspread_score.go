@@ -10,8 +10,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// systemDefaultConstraints spread pods that say nothing (podtopologyspread/plugin.go systemDefaultConstraints, v1.20
-// on).
+// systemDefaultConstraints returns the constraints for pods that specify none (podtopologyspread/plugin.go
+// systemDefaultConstraints, since v1.20).
 func systemDefaultConstraints(selector fwk.Selector) []spreadConstraint {
 	return []spreadConstraint{
 		{maxSkew: 3, topologyKey: corev1.LabelHostname, selector: selector, minDomains: 1, honorAffinity: true},
@@ -20,7 +20,7 @@ func systemDefaultConstraints(selector fwk.Selector) []spreadConstraint {
 	}
 }
 
-// defaultConstraints returns the system's constraints for a pod that belongs to a Service or a controller.
+// defaultConstraints returns the system default constraints for a pod that belongs to a Service or a controller.
 func (pl *PodTopologySpread) defaultConstraints(pod *corev1.Pod) []spreadConstraint {
 	if !pl.features.SystemDefaultSpreading {
 		return nil
@@ -42,30 +42,31 @@ func (pl *PodTopologySpread) defaultConstraints(pod *corev1.Pod) []spreadConstra
 	return constraints
 }
 
-// defaults are the default constraints of the pods of one controller that belong to no Service.
+// cachedDefaults holds the default constraints for the pods of one controller that belong to no Service.
 type defaults struct {
-	of          *metav1.LabelSelector // of the controller, in the version that was looked at
+	of          *metav1.LabelSelector // the controller's selector from which constraints was computed
 	constraints []spreadConstraint
 }
 
-// defaultsMax bounds the memory. chosen: a thousand workloads.
+// maxCachedDefaults limits the cache of default constraints, to bound memory use. A heuristic: one entry for each of
+// about a thousand workloads.
 const defaultsMax = 1024
 
-// spreadScoreState is how many matching pods each domain has, by constraint, as far as nodes of it passed the filters.
+// spreadScoreState holds, for each constraint, the number of matching pods in each domain that has a feasible node.
 type spreadScoreState struct {
 	constraints []spreadConstraint
-	needsAll    bool                   // topology keys, or a node is ignored
-	ignored     map[*fwk.NodeInfo]bool // have not all topology keys
+	needsAll    bool                   // ignore nodes that lack any of the topology keys
+	ignored     map[*fwk.NodeInfo]bool // nodes that lack a topology key
 	domains     []*fwk.Domains
-	counts      [][]int64 // of domains; less than 0: none of the nodes is in it; nil for hostnames
-	tables      [][]int32 // of nodes
-	weights     []uint64  // of domains, in 2^-32
+	counts      [][]int64 // matching pods per domain; negative if it has no feasible node; nil for hostname constraints
+	tables      [][]int32 // matching pods per node, by constraint
+	weights     []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
 }
 
 // Clone implements fwk.StateData.
 func (s *spreadScoreState) Clone() fwk.StateData { return s }
 
-// PreScore counts the matching pods of the domains that are left.
+// PreScore counts the matching pods in the domains of the feasible nodes.
 func (pl *PodTopologySpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo) *fwk.Status {
 	own := len(pod.Pod.Spec.TopologySpreadConstraints) > 0
 	s := &spreadScoreState{needsAll: own || pl.features.DefaultsNeedAllTopologies}
@@ -127,14 +128,15 @@ func (pl *PodTopologySpread) countDomains(s *spreadScoreState, i int, pod *fwk.P
 		pl.sumIncluded(s, i, pod)
 		return
 	}
-	for slot, d := range domains.Of { // all nodes count
+	for slot, d := range domains.Of { // fast path: every node is included
 		if d >= 0 && counts[d] >= 0 {
 			counts[d] += int64(s.tables[i][slot])
 		}
 	}
 }
 
-// sumIncluded adds up the domains of the i-th constraint over the nodes that the pod's own wishes leave.
+// sumIncluded sums the matching pods of the i-th constraint per domain, over the nodes that its inclusion policies
+// allow.
 func (pl *PodTopologySpread) sumIncluded(s *spreadScoreState, i int, pod *fwk.PodInfo) {
 	domains, counts := s.domains[i], s.counts[i]
 	for _, node := range pl.Nodes() {
@@ -148,7 +150,7 @@ func (pl *PodTopologySpread) sumIncluded(s *spreadScoreState, i int, pod *fwk.Po
 	}
 }
 
-// Score is the weighted sum of the matching pods in the node's domains.
+// Score returns the weighted sum of the matching pods in the node's domains.
 func (pl *PodTopologySpread) Score(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	var score [1]int64
 	pl.ScoreAll(state, pod, []*fwk.NodeInfo{node}, score[:])
@@ -168,7 +170,7 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 		counts := s.counts[i]
 		table := s.tables[i]
 		weight, skew := s.weights[i], uint64(s.constraints[i].maxSkew-1)<<32
-		if pl.features.SpreadByShare { // every pod counts for one, whatever the number of domains
+		if pl.features.SpreadByShare { // each pod has a weight of one, regardless of the number of domains
 			weight, skew = 1<<32, 0
 		}
 		for j, node := range nodes {
@@ -182,7 +184,7 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 			} else {
 				count = int64(table[slot])
 			}
-			scores[j] += int64(uint64(count)*weight + skew) // in 2^-32, as an unsigned number
+			scores[j] += int64(uint64(count)*weight + skew) // an unsigned fixed-point number with 32 fractional bits
 		}
 	}
 	for j, node := range nodes {
@@ -194,7 +196,7 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 	}
 }
 
-// NormalizeScore turns the scores round: the fewer, the better; ignored nodes get nothing.
+// NormalizeScore inverts the scores, so that nodes with fewer matching pods score higher. Ignored nodes score 0.
 func (pl *PodTopologySpread) NormalizeScore(state *fwk.CycleState, nodes []*fwk.NodeInfo, scores []int64) {
 	s := state.Read(fwk.PodTopologySpreadScore).(*spreadScoreState)
 	lowest := int64(math.MaxInt64)
@@ -223,11 +225,11 @@ func (pl *PodTopologySpread) NormalizeScore(state *fwk.CycleState, nodes []*fwk.
 	}
 }
 
-// normalizeByShare is NormalizeScore of v1.18.
+// normalizeByShare is NormalizeScore as implemented in v1.18.
 func normalizeByShare(s *spreadScoreState, nodes []*fwk.NodeInfo, scores []int64, lowest, total int64) {
 	for i, score := range scores {
 		switch {
-		case total == lowest: // one node, or no pods: all alike, ignored ones included
+		case total == lowest: // with one node or no pods, all nodes score the same, even ignored ones
 			scores[i] = fwk.MaxNodeScore
 		case s.ignored != nil && s.ignored[nodes[i]]:
 			scores[i] = 0
@@ -237,11 +239,12 @@ func normalizeByShare(s *spreadScoreState, nodes []*fwk.NodeInfo, scores []int64
 	}
 }
 
-// naturalLogarithm returns ln n in 2^-32, the same on every machine: the logarithm to base 2 bit by bit, times ln 2.
+// naturalLogarithm returns ln(n) as a fixed-point number with 32 fractional bits. To be deterministic across platforms,
+// it computes log2(n) bit by bit and multiplies by ln(2).
 func naturalLogarithm(n uint64) uint64 {
-	const ln2 = 2977044472 // ln 2 in 2^-32
+	const ln2 = 2977044472 // ln(2) with 32 fractional bits
 	exponent := uint64(bits.Len64(n) - 1)
-	mantissa := n << (31 - exponent) // in [1, 2), in 2^-31; n is far below 2^31
+	mantissa := n << (31 - exponent) // a value in [1, 2) with 31 fractional bits; n is far below 2^31
 	log := exponent
 	for range 32 {
 		mantissa = mantissa * mantissa >> 31

@@ -8,8 +8,8 @@ import (
 
 // NodeConditions keeps pods off nodes that are cordoned, not ready or without a network.
 //
-// Models kube-scheduler's predicate CheckNodeCondition (pkg/scheduler/algorithm/predicates/predicates.go, v1.11), in
-// whose place taints have come. Leaves out: pressure conditions.
+// Models kube-scheduler's predicate CheckNodeCondition (pkg/scheduler/algorithm/predicates/predicates.go, v1.11), which
+// was later replaced by taints. Leaves out: pressure conditions.
 type NodeConditions struct{}
 
 // Name implements fwk.Plugin.
@@ -35,7 +35,7 @@ func (NodeConditions) Filter(_ *fwk.CycleState, _ *fwk.PodInfo, node *fwk.NodeIn
 	return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeConditions, reasons...)
 }
 
-// GeneralPredicates says all that a node's resources, name, ports and labels have against a pod.
+// GeneralPredicates checks a node's resources, name, ports and labels, and reports all failures together.
 //
 // Models kube-scheduler's predicate GeneralPredicates (pkg/scheduler/algorithm/predicates/predicates.go, v1.16).
 type GeneralPredicates struct {

@@ -14,7 +14,7 @@ const (
 	volumeBinding      = "VolumeBinding"
 	podTopologySpread  = "PodTopologySpread"
 	selectorSpread     = "SelectorSpread"
-	nodeConditions     = "CheckNodeCondition" // a predicate, as the next
+	nodeConditions     = "CheckNodeCondition" // this and the next are predicates, which preceded plugins
 	generalPredicates  = "GeneralPredicates"
 	interPodAffinity   = "InterPodAffinity"
 	dynamicResources   = "DynamicResources"
@@ -23,11 +23,10 @@ const (
 	imageLocality      = "ImageLocality"
 )
 
-// Default returns the default plugins of a release for a framework, with the weights of their scores: filters in the
-// order in which they are asked, which decides what is said of a node that several refuse
-// (pkg/scheduler/apis/config/v1/default_plugins.go, v1.36; before v1.23 algorithmprovider/registry.go; before v1.17
-// predicatesOrdering in algorithm/predicates/predicates.go). Leaves out: NodePreferAvoidPods, whose annotation names
-// controllers by UID.
+// Default returns a release's default plugins with their score weights. Filters are in execution order, which
+// determines the reason reported for a node that several would reject (pkg/scheduler/apis/config/v1/default_plugins.go,
+// v1.36; algorithmprovider/registry.go before v1.23; predicatesOrdering in algorithm/predicates/predicates.go before
+// v1.17). It omits NodePreferAvoidPods, whose annotation names controllers by UID.
 func Default(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 	w := f.Weights
 	fit, affinity := newFit(f), newNodeAffinity(f)
@@ -76,8 +75,8 @@ func Default(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 	return plugins
 }
 
-// AdmissionCheck reports whether a node could take a pod as far as it alone can tell: resources, node affinity, node
-// name, ports. Releases without queueing hints tell a pod only of nodes that pass it and whose taints it tolerates
+// AdmissionCheck reports whether a pod passes the node-local checks: resources, node affinity, node name and ports. In
+// releases without queueing hints, a node event requeues only pods that pass it and tolerate the node's taints
 // (pkg/scheduler/eventhandlers.go AdmissionCheck and preCheckForNode, v1.31).
 func AdmissionCheck(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	if missing, scalars := lacks(pod, node); missing != 0 || scalars != nil {

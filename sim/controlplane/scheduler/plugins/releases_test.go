@@ -26,7 +26,8 @@ func (b *bench) replicaSet(name string, selector map[string]string) {
 	b.sets[name] = rs
 }
 
-// SelectorSpread: a third for the node, two thirds for the zone, of what Services and ReplicaSet select.
+// SelectorSpread counts the pods selected by the pod's Services and ReplicaSet, weighting the node by one third and the
+// zone by two thirds.
 func TestSelectorSpreadUpToV119(t *testing.T) {
 	counts := map[string]int{"a1": 2, "a2": 1, "b1": 0, "b2": 1}
 	pod := podOf("p", labelled("app", "web"), ownedBy("web"))
@@ -37,7 +38,8 @@ func TestSelectorSpreadUpToV119(t *testing.T) {
 		b.replicaSet("web", map[string]string{"app": "web"})
 		return b.scores(t, selectorSpread, pod)
 	}
-	// a has 3 of at most 3, b 1; a1 2 of at most 2: 0; a2 (1/2)/3; b1 1/3 + 2/3*2/3 = 7/9; b2 (1/2)/3 + 4/9 = 11/18
+	// Zone a has 3 pods (the maximum) and zone b has 1. Node a1 has 2 (the maximum) and scores 0; a2 scores (1/2)/3; b1
+	// scores 1/3 + 2/3*2/3 = 7/9; b2 scores (1/2)/3 + 4/9 = 11/18.
 	assert.Equal(t, map[string]int64{"a1": 0, "a2": 16, "b1": 77, "b2": 61}, scores(19))
 	assert.Equal(t, map[string]int64{"a1": 0, "a2": 1, "b1": 7, "b2": 6}, scores(16), "0 to 10")
 
@@ -52,7 +54,7 @@ func TestSelectorSpreadUpToV119(t *testing.T) {
 		b.scores(t, selectorSpread, podOf("alone")))
 }
 
-// Up to v1.13 a pod counts that any of Service and ReplicaSet selects, then one that all of them do.
+// Up to v1.13, a pod counts if either the Service or the ReplicaSet selects it. Later releases require both.
 func TestSelectorSpreadOfOneServiceOverTwoSets(t *testing.T) {
 	scores := func(minor int) map[string]int64 {
 		b := newBench(minor)
@@ -70,7 +72,7 @@ func TestSelectorSpreadOfOneServiceOverTwoSets(t *testing.T) {
 	assert.Equal(t, map[string]int64{"x": 10, "y": 10}, scores(14))
 }
 
-// v1.20 to v1.22: without zones the system's defaults score nothing.
+// In v1.20 to v1.22, the default spread constraints give a score of 0 to nodes without a zone.
 func TestDefaultSpreadingWithoutZones(t *testing.T) {
 	scores := func(minor int) map[string]int64 {
 		b := newBench(minor)
@@ -81,7 +83,7 @@ func TestDefaultSpreadingWithoutZones(t *testing.T) {
 		return b.scores(t, podTopologySpread, podOf("p", labelled("app", "web"), ownedBy("web")))
 	}
 	assert.Equal(t, map[string]int64{"x": 0, "y": 0}, scores(22))
-	// x: 1*ln(4) + 2 = 3.39, y: 2
+	// The raw scores are 1*ln(4) + 2 = 3.39 for node x and 2 for node y.
 	assert.Equal(t, map[string]int64{"x": 66, "y": 100}, scores(23))
 	assert.Equal(t, map[string]int64{"x": 66, "y": 100}, scores(36))
 }
@@ -94,9 +96,9 @@ func TestSoftConstraintsOfV118AreScoredByShare(t *testing.T) {
 		return b.scores(t, podTopologySpread,
 			podOf("p", labelled("app", "web"), spreads(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway)))
 	}
-	// zone a has 3, b has 1, on each of their two nodes: 8 in all, at least 1
+	// Both nodes of zone a count 3 pods and both nodes of zone b count 1, so the total is 8 and the minimum is 1.
 	assert.Equal(t, map[string]int64{"a1": 71, "a2": 71, "b1": 100, "b2": 100}, scores(18))
-	// cut: 3 ln 4 = 4, 1 ln 4 = 1
+	// The raw scores are truncated: 3*ln(4) becomes 4 and 1*ln(4) becomes 1.
 	assert.Equal(t, map[string]int64{"a1": 25, "a2": 25, "b1": 100, "b2": 100}, scores(19))
 }
 
@@ -107,10 +109,10 @@ func TestScoresOfResourcesThroughTheReleases(t *testing.T) {
 		b.cache.AddPod(podOf("there", asks("1", "1Gi"), runsOn("n")))
 		return b.scores(t, plugin, pod)["n"]
 	}
-	pod := podOf("p", asks("1", "3Gi")) // 2 of 4 cores, 4 of 8 GiB
+	pod := podOf("p", asks("1", "3Gi")) // the node would use 2 of 4 cores and 4 of 8 GiB
 	assert.Equal(t, int64(5), scores(16, nodeResourcesFit, pod))
 	assert.Equal(t, int64(50), scores(17, nodeResourcesFit, pod))
-	lean := podOf("p", asks("2", "0")) // 3 of 4 cores, 1 of 8 GiB
+	lean := podOf("p", asks("2", "0")) // the node would use 3 of 4 cores and 1 of 8 GiB
 	assert.Equal(t, int64(3), scores(16, balancedAllocation, lean), "10 times 1 - (6/8-1/8)")
 	assert.Equal(t, int64(37), scores(21, balancedAllocation, lean))
 	assert.Equal(t, int64(68), scores(22, balancedAllocation, lean), "half the distance")
@@ -137,7 +139,7 @@ func TestAffinityScoresStartedFromZero(t *testing.T) {
 	assert.Equal(t, map[string]int64{"a1": 0, "a2": 0, "b1": 100, "b2": 100}, scores(21))
 }
 
-// What is said of a node that several things speak against, release by release.
+// The reason reported for a node that fails several filters depends on the release.
 func TestReasonsThroughTheReleases(t *testing.T) {
 	tainted := func(n *corev1.Node) {
 		n.Spec.Taints = []corev1.Taint{{Key: "k", Value: "v", Effect: corev1.TaintEffectNoSchedule}}
@@ -198,7 +200,7 @@ func TestReasonsThroughTheReleases(t *testing.T) {
 	}
 }
 
-// v1.11 has no taints for conditions: the scheduler looks at the conditions.
+// v1.11 has no condition taints, so the scheduler checks node conditions directly.
 func TestV111LooksAtNodeConditions(t *testing.T) {
 	lost := func(n *corev1.Node) {
 		n.Spec.Unschedulable = true
@@ -217,7 +219,8 @@ func TestV111LooksAtNodeConditions(t *testing.T) {
 	assert.Equal(t, []string{"node(s) were unschedulable"}, reasons)
 }
 
-// Two constraints on zones: of a web pod, and of app db. Together with the first or by itself, the second counts.
+// A pod has two zone constraints, one for app=web and one for app=db. Depending on the release, they share one count or
+// are counted separately.
 func TestConstraintsOfOneKeyThroughTheReleases(t *testing.T) {
 	ofDatabases := func(c *corev1.TopologySpreadConstraint) {
 		c.LabelSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}}
@@ -248,13 +251,13 @@ func TestConstraintsOfOneKeyThroughTheReleases(t *testing.T) {
 			spreads(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway),
 			spreads(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway, ofDatabases)))
 	}
-	// a: 2 ln 4 + 2 ln 2 = 4.16, b: half of it
+	// The raw score of zone a is 2*ln(4) + 2*ln(2) = 4.16, and that of zone b is half as much.
 	assert.Equal(t, map[string]int64{"a1": 50, "a2": 50, "b1": 100, "b2": 100}, scores(32))
-	// a: 2 ln 4 = 2.77, b: 1 ln 4 = 1.39
+	// The raw scores are 2*ln(4) = 2.77 for zone a and 1*ln(4) = 1.39 for zone b.
 	assert.Equal(t, map[string]int64{"a1": 33, "a2": 33, "b1": 100, "b2": 100}, scores(33))
 }
 
-// Up to v1.23 nodes that the pod cannot take count for their domain, as soon as it can take one of it.
+// In v1.19 to v1.23, pods on ineligible nodes count toward their domain if any node in the domain is eligible.
 func TestNodesThatDoNotMatchCountedForTheirZone(t *testing.T) {
 	for _, tc := range []struct {
 		minor int

@@ -8,7 +8,7 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// SchedulingGates keeps pods with gates out of the active queue.
+// SchedulingGates keeps pods with scheduling gates out of the active queue.
 //
 // Models kube-scheduler's SchedulingGates plugin (pkg/scheduler/framework/plugins/schedulinggates, v1.36).
 type SchedulingGates struct{}
@@ -16,7 +16,7 @@ type SchedulingGates struct{}
 // Name implements fwk.Plugin.
 func (SchedulingGates) Name() string { return schedulingGates }
 
-// PreEnqueue refuses pods that have gates.
+// PreEnqueue rejects pods that have scheduling gates.
 func (SchedulingGates) PreEnqueue(pod *corev1.Pod) *fwk.Status {
 	if len(pod.Spec.SchedulingGates) == 0 {
 		return nil
@@ -29,7 +29,7 @@ func (SchedulingGates) PreEnqueue(pod *corev1.Pod) *fwk.Status {
 		"waiting for scheduling gates: ["+strings.Join(gates, " ")+"]")
 }
 
-// EventsToRegister implements fwk.EnqueueExtensions: only the pod itself can lose its gates.
+// EventsToRegister implements fwk.EnqueueExtensions. Only an update of the pod itself can remove its gates.
 func (SchedulingGates) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{{
 		Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.UpdatePodSchedulingGatesEliminated},

@@ -12,11 +12,12 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// SelectorSpread prefers nodes, and twice as much zones, with few pods of the same Services and controllers.
+// SelectorSpread prefers nodes and zones with few pods of the same Services and controllers. Zones weigh twice as much
+// as nodes.
 //
-// Models kube-scheduler's SelectorSpread plugin (pkg/scheduler/framework/plugins/selectorspread, v1.19), before that
-// SelectorSpreadPriority (pkg/scheduler/algorithm/priorities/selector_spreading.go, v1.11 to v1.17); spread constraints
-// of the system have come in its place.
+// Models kube-scheduler's SelectorSpread plugin (pkg/scheduler/framework/plugins/selectorspread, v1.19) and its
+// predecessor SelectorSpreadPriority (pkg/scheduler/algorithm/priorities/selector_spreading.go, v1.11 to v1.17). Later
+// releases use the system default spread constraints instead.
 type SelectorSpread struct {
 	fwk.Handle
 	listers  *fwk.Listers
@@ -30,7 +31,7 @@ func newSelectorSpread(fw *fwk.Framework, f *fwk.Features) *SelectorSpread {
 // Name implements fwk.Plugin.
 func (pl *SelectorSpread) Name() string { return selectorSpread }
 
-// selectorSpreadState is how many pods each node has that the same selectors select, by NodeInfo.Slot.
+// selectorSpreadState holds the number of related pods on each node, indexed by NodeInfo.Slot.
 type selectorSpreadState struct{ counts []int32 }
 
 // Clone implements fwk.StateData.
@@ -38,7 +39,7 @@ func (s *selectorSpreadState) Clone() fwk.StateData { return s }
 
 var skipSelectorSpread = fwk.NewStatus(fwk.Skip, selectorSpread)
 
-// PreScore counts the pods.
+// PreScore counts the related pods on each node. It skips pods that have their own spread constraints.
 func (pl *SelectorSpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
 	if len(pod.Pod.Spec.TopologySpreadConstraints) > 0 {
 		return skipSelectorSpread
@@ -48,7 +49,7 @@ func (pl *SelectorSpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ []
 	return nil
 }
 
-// selector matches the pods that count.
+// selector returns a selector for the pods that share pod's Services and controller.
 func (pl *SelectorSpread) selector(pod *corev1.Pod) fwk.Selector {
 	o := owners(pl.listers, pod)
 	if !pl.features.SelectorSpreadAny {
@@ -70,12 +71,13 @@ func (pl *SelectorSpread) selector(pod *corev1.Pod) fwk.Selector {
 		}}
 }
 
-// Score is the number of pods on the node.
+// Score returns the number of related pods on the node.
 func (pl *SelectorSpread) Score(state *fwk.CycleState, _ *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	return int64(state.Read(fwk.SelectorSpreadScore).(*selectorSpreadState).counts[node.Slot])
 }
 
-// NormalizeScore turns the numbers round; where there are zones, theirs weigh two thirds.
+// NormalizeScore inverts the counts, so that fewer pods score higher. For a node in a zone, the zone's count makes up
+// two thirds of the score.
 func (pl *SelectorSpread) NormalizeScore(_ *fwk.CycleState, nodes []*fwk.NodeInfo, scores []int64) {
 	type zone struct{ region, name string }
 	zoneOf := func(node *fwk.NodeInfo) (z zone, has bool) {
@@ -92,7 +94,7 @@ func (pl *SelectorSpread) NormalizeScore(_ *fwk.CycleState, nodes []*fwk.NodeInf
 			mostInZone = max(mostInZone, counts[z])
 		}
 	}
-	// Shares of the whole, as exact as integers are; upstream's float64 may differ by 1 where a score is whole.
+	// Use exact fractions. Upstream's float64 result may differ by 1 where the exact score is an integer.
 	share := func(n, most int64) (numerator, denominator int64) {
 		if most == 0 {
 			return 1, 1
@@ -103,21 +105,22 @@ func (pl *SelectorSpread) NormalizeScore(_ *fwk.CycleState, nodes []*fwk.NodeInf
 		a, b := share(n, most)
 		if z, has := zoneOf(nodes[i]); has {
 			c, d := share(counts[z], mostInZone)
-			a, b = a*d+2*c*b, 3*b*d // a third of a/b and two thirds of c/d
+			a, b = a*d+2*c*b, 3*b*d // one third of a/b plus two thirds of c/d
 		}
 		scores[i] = pl.features.MaxNodeScore * a / b
 	}
 }
 
-// ownerSelectors are the selectors of what a pod belongs to (plugins/helper/spread.go DefaultSelector, v1.36).
+// ownerSelectors holds the selectors of a pod's Services and controller (plugins/helper/spread.go DefaultSelector,
+// v1.36).
 type ownerSelectors struct {
-	services   []map[string]string   // of its Services
-	set        map[string]string     // of its ReplicationController
-	of         *metav1.LabelSelector // of another controller, in the version that was looked at
+	services   []map[string]string   // selectors of the pod's Services
+	set        map[string]string     // selector of the pod's ReplicationController
+	of         *metav1.LabelSelector // selector of the pod's ReplicaSet or StatefulSet
 	controller types.UID
 }
 
-// owners returns the selectors of a pod's Services and controller.
+// ownerSelectorsOf returns the selectors of a pod's Services and controller.
 func owners(listers *fwk.Listers, pod *corev1.Pod) ownerSelectors {
 	var o ownerSelectors
 	for _, service := range listers.Services(pod.Namespace) {
@@ -147,7 +150,7 @@ func owners(listers *fwk.Listers, pod *corev1.Pod) ownerSelectors {
 	return o
 }
 
-// all returns a selector of what all of them select; an empty one if there is none.
+// merged returns a selector that requires all the owners' selectors. It is empty if the pod has no owners.
 func (o *ownerSelectors) all() labels.Selector {
 	set := labels.Set{}
 	for _, s := range o.services {
@@ -163,7 +166,7 @@ func (o *ownerSelectors) all() labels.Selector {
 	return selector
 }
 
-// each returns all of them.
+// list returns the owners' selectors individually.
 func (o *ownerSelectors) each() []labels.Selector {
 	var each []labels.Selector
 	for _, s := range o.services {

@@ -7,19 +7,19 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// TaintToleration keeps pods off nodes with taints of effect NoSchedule or NoExecute that they do not tolerate, and
-// prefers nodes with fewer intolerable taints of effect PreferNoSchedule.
+// TaintToleration keeps pods off nodes with NoSchedule or NoExecute taints that they do not tolerate, and prefers nodes
+// with fewer untolerated PreferNoSchedule taints.
 //
 // Models kube-scheduler's TaintToleration plugin (pkg/scheduler/framework/plugins/tainttoleration, v1.36).
 type TaintToleration struct {
 	features *fwk.Features
 	reason   func(*corev1.Taint) string
-	known    map[string]*fwk.Status // by reason; there are few, and nodes are many
+	known    map[string]*fwk.Status // statuses cached by reason, since many nodes share a few reasons
 }
 
 func newTaintToleration(f *fwk.Features) *TaintToleration {
 	pl := &TaintToleration{features: f, known: map[string]*fwk.Status{}}
-	switch { // the texts of 1.17.0, 1.18.0, 1.24.0 and 1.35.0
+	switch { // messages as of v1.17.0, v1.18.0, v1.24.0 and v1.35.0
 	case f.Minor >= 35:
 		pl.reason = func(*corev1.Taint) string { return "node(s) had untolerated taint(s)" }
 	case f.Minor >= 24:
@@ -74,7 +74,7 @@ func (pl *TaintToleration) ScoreAll(state *fwk.CycleState, pod *fwk.PodInfo, nod
 	}
 }
 
-// NormalizeScore implements fwk.ScoreExtensions: fewer is better.
+// NormalizeScore implements fwk.ScoreExtensions. Nodes with fewer untolerated taints score higher.
 func (pl *TaintToleration) NormalizeScore(_ *fwk.CycleState, _ []*fwk.NodeInfo, scores []int64) {
 	fwk.DefaultNormalizeScore(pl.features.MaxNodeScore, true, scores)
 }

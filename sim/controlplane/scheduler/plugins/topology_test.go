@@ -13,9 +13,9 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// fill puts pods of app web on nodes, as many as the map says.
+// addWebPods adds the given number of app=web pods to each node.
 func (b *bench) fill(counts map[string]int) {
-	for name, n := range counts { // any order: names do not depend on it
+	for name, n := range counts { // any order: pod names do not depend on the iteration order
 		for i := range n {
 			b.cache.AddPod(podOf(fmt.Sprintf("%s-%d", name, i), labelled("app", "web"), runsOn(name)))
 		}
@@ -41,8 +41,8 @@ func spreads(maxSkew int32, key string, when corev1.UnsatisfiableConstraintActio
 	}
 }
 
-// Upstream's pictures (podtopologyspread/filtering_test.go): how many matching pods each node has, and where one more
-// may go.
+// The cases follow upstream's podtopologyspread/filtering_test.go: given the matching pods on each node, they check
+// where one more may go.
 func TestSpreadConstraintsFilter(t *testing.T) {
 	three := int32(3)
 	for _, tc := range []struct {
@@ -80,7 +80,7 @@ func TestSpreadConstraintsFilter(t *testing.T) {
 	}
 }
 
-// fits returns the nodes that take a pod, by name.
+// feasibleNodes returns the space-separated names of the nodes on which p fits.
 func (b *bench) fits(p *corev1.Pod) string {
 	text := ""
 	for _, name := range []string{"a1", "a2", "b1", "b2"} {
@@ -112,7 +112,7 @@ func TestCordonedNodesCountUnlessTaintsAreHonoured(t *testing.T) {
 	}
 }
 
-// Terminating pods do not count: their replacement may take their place's domain.
+// Terminating pods do not count toward spreading, so a replacement may go to the same domain.
 func TestTerminatingPodsDoNotCount(t *testing.T) {
 	b := newBench(36)
 	b.zones()
@@ -126,7 +126,8 @@ func TestTerminatingPodsDoNotCount(t *testing.T) {
 	assert.Equal(t, "a1", b.fits(p))
 }
 
-// The system's default constraints score pods that belong to something; by upstream's arithmetic in floating point.
+// The default spread constraints apply to pods that belong to a Service or controller. The expected scores use
+// upstream's floating-point formula.
 func TestSystemDefaultSpreading(t *testing.T) {
 	yes := true
 	owned := podOf("p", labelled("app", "web"), func(p *corev1.Pod) {
@@ -144,12 +145,12 @@ func TestSystemDefaultSpreading(t *testing.T) {
 
 	raw, zones := map[string]float64{}, map[string]int{"a": 3, "b": 1}
 	lowest, highest := math.Inf(1), 0.0
-	for name, n := range counts { // any order: by name
+	for name, n := range counts { // any order: each node's score is computed independently
 		raw[name] = math.Round(float64(n)*math.Log(4+2) + 2 + float64(zones[name[:1]])*math.Log(2+2) + 4)
 		lowest, highest = min(lowest, raw[name]), max(highest, raw[name])
 	}
 	want := map[string]int64{}
-	for name, score := range raw { // any order: by name
+	for name, score := range raw { // any order: each node's score is computed independently
 		want[name] = int64(100*(highest+lowest-score)) / int64(highest)
 	}
 	assert.Equal(t, want, b.scores(t, podTopologySpread, owned))

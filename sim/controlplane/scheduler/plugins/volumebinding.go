@@ -10,10 +10,11 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// VolumeBinding keeps pods waiting whose claims do not exist, are going away, or are yet to be bound.
+// VolumeBinding rejects pods whose claims are missing, being deleted or not yet bound, and nodes that cannot access a
+// pod's volumes.
 //
 // Models kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding, v1.36). Leaves out:
-// capacity, allowed topologies of classes, two claims of a pod that need the same volume.
+// storage capacity, allowedTopologies of StorageClasses, two claims of one pod that compete for the same volume.
 type VolumeBinding struct {
 	listers            *fwk.Listers
 	conflict, noVolume *fwk.Status
@@ -76,8 +77,8 @@ func (pl VolumeBinding) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string
 	return nil, nil
 }
 
-// Filter implements fwk.FilterPlugin: the node reaches the pod's volumes, and has one for each claim that waits for its
-// first consumer, unless the claim's class can make it.
+// Filter implements fwk.FilterPlugin. The node must be able to access the pod's bound volumes, and needs a matching
+// volume for each unbound claim whose class has no provisioner.
 func (pl VolumeBinding) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
 	for i := range pod.Pod.Spec.Volumes {
 		name, _ := api.ClaimName(pod.Pod, &pod.Pod.Spec.Volumes[i])
@@ -126,7 +127,8 @@ func (pl VolumeBinding) EventsToRegister() []fwk.ClusterEventWithHint {
 	}
 }
 
-// DynamicResources stands for the plugin of that name, which on every cluster of its releases says that it cannot help.
+// DynamicResources is a stub of the upstream plugin. It only adds the reason "no new claims to deallocate" to
+// scheduling failures, as the real plugin does for pods without claims.
 //
 // Models the PostFilter of kube-scheduler's DynamicResources plugin (pkg/scheduler/framework/plugins/dynamicresources,
 // v1.36) for pods without claims. Leaves out: devices and claims.

@@ -1,13 +1,13 @@
-// Package queue models kube-scheduler's scheduling queue: pods that are to be tried (by priority, then age), pods
-// that wait out a back-off, and pods that fit nowhere and wait for an event that may change that.
+// Package queue models kube-scheduler's scheduling queue: the active queue (ordered by priority, then age), the backoff
+// queues, and the pool of unschedulable pods, which wait for a cluster event that may make them schedulable.
 //
-// It leaves out pod groups, metrics and profiles besides one.
+// It leaves out pod groups, metrics and multiple profiles.
 //
-// What always holds: a pod is in one of the three places, in flight (between Pop and its outcome), or unknown; an
-// event that arrives while a pod is in flight is not lost for it; nothing polls: timers are set for the tick at which
-// upstream's polling would notice.
+// Invariants: a known pod is in exactly one of those places or in flight (between Pop and its outcome); a pod does not
+// miss events that occur while it is in flight; nothing polls: timers are set for the tick at which upstream's polling
+// would act.
 //
-// It is driven by calls of the scheduler's event handlers and of its loop, which waits in Pop.
+// It is driven by the scheduler's event handlers and by its main loop, which blocks in Pop.
 //
 // Start reading at PriorityQueue.Pop, then AddUnschedulableIfNotPresent, then MoveAllToActiveOrBackoffQueue.
 package queue

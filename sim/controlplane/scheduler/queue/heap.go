@@ -1,6 +1,6 @@
 package queue
 
-// podHeap is a binary heap of queued pods that can give up any of them.
+// podHeap is a binary heap of queued pods that supports removing any element.
 type podHeap struct {
 	items []*QueuedPodInfo
 	less  func(a, b *QueuedPodInfo) bool

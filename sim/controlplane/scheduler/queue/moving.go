@@ -10,14 +10,14 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// PreEnqueueCheck lets only some pods hear of an event.
+// PreEnqueueCheck reports whether a cluster event should be considered for a pod.
 type PreEnqueueCheck func(pod *fwk.PodInfo) bool
 
-// MoveAllToActiveOrBackoffQueue tells all pods in the pool of a change; those that it may help are tried again, after
-// their back-off. check may be nil.
+// MoveAllToActiveOrBackoffQueue requeues the unschedulable pods that change may have made schedulable. They are retried
+// once their backoff expires. check may be nil.
 func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.Change, check PreEnqueueCheck) {
 	interest := q.isEventOfInterest(change.Event)
-	if interest || q.config.Features.Minor < 30 { // K@1.29, K@1.30:internal/queue/scheduling_queue.go
+	if interest || q.config.Features.Minor < 30 { // before v1.30, even unregistered events are recorded (K@1.29, K@1.30:internal/queue/scheduling_queue.go)
 		q.miss(change)
 	}
 	if len(q.pool) > 0 && interest {
@@ -25,11 +25,11 @@ func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.Change, check P
 	}
 }
 
-// Idle reports whether nobody would hear of an event.
+// Idle reports whether no pod is unschedulable or in flight, in which case cluster events can be ignored.
 func (q *PriorityQueue) Idle() bool { return len(q.pool) == 0 && len(q.inFlight) == 0 }
 
-// moveMatching goes through the pool once. Who leaves is replaced by the last, so the place is looked at again; who
-// comes back because it is gated is not.
+// moveMatching makes one pass over the unschedulable pool and requeues the pods that change may help. A removed pod's
+// slot is filled by the last pod and examined again. Gated pods that return to the pool are not revisited.
 func (q *PriorityQueue) moveMatching(change *fwk.Change, check PreEnqueueCheck) {
 	for i, left := 0, len(q.pool); left > 0; left-- {
 		info := q.pool[i]
@@ -41,8 +41,8 @@ func (q *PriorityQueue) moveMatching(change *fwk.Change, check PreEnqueueCheck) 
 	}
 }
 
-// AssignedPodAdded tells of a pod that got a node, in releases without queueing hints: only those hear of it whose
-// affinity or spreading it may help.
+// AssignedPodAdded handles a newly assigned pod in releases without queueing hints. It requeues only pods whose
+// affinity or spread constraints the new pod may satisfy.
 func (q *PriorityQueue) AssignedPodAdded(change fwk.Change, namespaceLabels map[string]string) {
 	q.MoveAllToActiveOrBackoffQueue(change, func(pod *fwk.PodInfo) bool {
 		info := q.byUID[pod.Pod.UID]
@@ -81,7 +81,7 @@ func (q *PriorityQueue) isEventOfInterest(event fwk.ClusterEvent) bool {
 	return false
 }
 
-// hears reports whether a pod is not gated, or by a plugin that waits for this event.
+// mayUngate reports whether a pod is not gated, or is gated by a plugin that has registered for event.
 func (q *PriorityQueue) hears(info *QueuedPodInfo, event fwk.ClusterEvent) bool {
 	if info.gatingPlugin == "" {
 		return true
@@ -94,7 +94,7 @@ func (q *PriorityQueue) hears(info *QueuedPodInfo, event fwk.ClusterEvent) bool 
 	return false
 }
 
-// isPodWorthRequeuing asks the plugins that refused the pod whether the change may help.
+// isPodWorthRequeuing asks the plugins that rejected the pod whether change may make it schedulable.
 func (q *PriorityQueue) isPodWorthRequeuing(info *QueuedPodInfo, change *fwk.Change) bool {
 	if len(info.UnschedulablePlugins) == 0 || change.Event.IsWildCard() || !q.config.Features.EventsPerPlugin {
 		return true
@@ -109,14 +109,14 @@ func (q *PriorityQueue) isPodWorthRequeuing(info *QueuedPodInfo, change *fwk.Cha
 	return false
 }
 
-// wake takes a pod out of the pool because of what is happening now.
+// requeueFromPool moves a pod out of the unschedulable pool and attributes that to the current cause.
 func (q *PriorityQueue) wake(info *QueuedPodInfo) {
 	q.explain(info, q.kernel.Cause())
 	q.take(info)
 	q.requeue(info)
 }
 
-// requeue puts a pod that is nowhere into the active queue, or into a back-off queue while its back-off lasts.
+// requeue adds a pod that is in no queue to the active queue, or to a backoff queue if it is still backing off.
 func (q *PriorityQueue) requeue(info *QueuedPodInfo) {
 	if q.isPodBackingoff(info) {
 		q.moveToBackoffQ(info)
@@ -132,21 +132,21 @@ func (q *PriorityQueue) explain(info *QueuedPodInfo, cause sim.EventID) {
 	info.Setting = ""
 }
 
-// Run starts the timers. Upstream polls: each second for pods whose back-off is over, every 30 s for pods that have
-// waited too long; from v1.33 on the former at whole seconds of the clock.
+// Run starts the flush timers. Upstream polls every second for pods whose backoff has expired (aligned to whole seconds
+// since v1.33), and every 30s for pods that have been unschedulable for too long.
 func (q *PriorityQueue) Run() {
 	q.started, q.running = q.kernel.Now(), true
 	q.scheduleBackoff()
 	q.scheduleLeftover()
 }
 
-// window is the interval of the back-off flush (backoff_queue.go backoffQOrderingWindowDuration).
+// backoffWindow is the interval of the backoff flush (backoff_queue.go backoffQOrderingWindowDuration).
 const window = time.Second
 
 func alignToWindow(t sim.Time) sim.Time { return t - t%sim.Time(window) }
 
-// backoffTime is when the pod's back-off ends: 1 s after the first refusal or error, doubling up to 10 s; at once up to
-// v1.13.
+// backoffTime returns when the pod's backoff ends. The backoff is 1s after the first rejection or error and doubles up
+// to 10s. There is none up to v1.13.
 func (q *PriorityQueue) backoffTime(info *QueuedPodInfo) sim.Time {
 	count := info.unschedulable
 	switch {
@@ -178,7 +178,7 @@ func (q *PriorityQueue) isPodBackingoff(info *QueuedPodInfo) bool {
 	return q.backoffTime(info) > q.kernel.Now()
 }
 
-// scheduleBackoff sets the timer for the tick that finds the first pod whose back-off is over.
+// scheduleBackoffFlush sets the timer for the first tick at which some pod's backoff has expired.
 func (q *PriorityQueue) scheduleBackoff() {
 	first := q.backoff.peek()
 	if f := q.failed.peek(); f != nil && (first == nil || q.backoffTime(f) < q.backoffTime(first)) {
@@ -198,7 +198,7 @@ func (q *PriorityQueue) scheduleBackoff() {
 	q.backoffAt = q.config.Scope.At(tick, "flush back-off", q.flushBackoffQCompleted)
 }
 
-// nextTick returns the first tick of a ticker that is not before t.
+// nextTick returns the first tick at or after t of a ticker with the given start time and interval.
 func nextTick(started, t sim.Time, interval time.Duration) sim.Time {
 	ticks := (t.Sub(started) + interval - 1) / interval
 	return started.Add(max(ticks, 0) * interval)
@@ -226,11 +226,11 @@ func (q *PriorityQueue) flushBackoffQCompleted() {
 	q.scheduleBackoff()
 }
 
-// scheduleLeftover sets the timer for the tick that finds the first pod that has waited too long in the pool. Gated
-// pods are not waited for.
+// scheduleLeftoverFlush sets the timer for the first tick at which some pod has been unschedulable for too long. It
+// ignores gated pods.
 func (q *PriorityQueue) scheduleLeftover() {
 	if !q.running || q.leftoverAt.Pending() || q.config.PodMaxInUnschedulablePods == 0 {
-		return // a tick for a pod that has gone sets the next one
+		return // a pending flush schedules the next one, even if its pod has left the pool
 	}
 	oldest := sim.Time(-1)
 	for _, info := range q.pool {
@@ -241,7 +241,7 @@ func (q *PriorityQueue) scheduleLeftover() {
 	if oldest < 0 {
 		return
 	}
-	due := oldest.Add(q.config.PodMaxInUnschedulablePods) + 1 // longer than, not as long as
+	due := oldest.Add(q.config.PodMaxInUnschedulablePods) + 1 // the pod must have waited strictly longer than the limit
 	q.leftoverAt = q.config.Scope.At(nextTick(q.started, max(due, q.kernel.Now()+1), flushInterval), "flush unschedulable",
 		q.flushUnschedulablePodsLeftover)
 }
@@ -264,7 +264,7 @@ func (q *PriorityQueue) flushUnschedulablePodsLeftover() {
 	q.scheduleLeftover()
 }
 
-// PendingPods returns the pods that are in the queue, in no meaningful but the same order in every run.
+// PendingPods returns all queued pods, in an arbitrary but deterministic order.
 func (q *PriorityQueue) PendingPods() []*corev1.Pod {
 	var pods []*corev1.Pod
 	for _, list := range [...][]*QueuedPodInfo{q.active.items, q.backoff.items, q.failed.items, q.pool} {

@@ -9,7 +9,7 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// Nominator remembers which pods wait for room on which node.
+// Nominator tracks which pods are nominated to which nodes.
 //
 // Models kube-scheduler's nominator (pkg/scheduler/backend/queue/nominator.go, v1.36).
 type Nominator struct {
@@ -21,7 +21,7 @@ func newNominator() *Nominator {
 	return &Nominator{byNode: map[string][]*fwk.PodInfo{}, nodeOf: map[types.UID]string{}}
 }
 
-// AddNominatedPod notes that a pod waits for room on a node; "": on none.
+// AddNominatedPod nominates a pod to node, or clears its nomination if node is "".
 func (n *Nominator) AddNominatedPod(pod *fwk.PodInfo, node string) {
 	n.DeleteNominatedPodIfExists(pod.Pod.UID)
 	if node != "" {
@@ -30,8 +30,8 @@ func (n *Nominator) AddNominatedPod(pod *fwk.PodInfo, node string) {
 	}
 }
 
-// updateNominatedPod takes over a newer version of a pod. One that was nominated here and whose status does not say so
-// yet stays nominated.
+// updateNominatedPod stores a newer version of a pod. It keeps an in-memory nomination that the pod's status does not
+// show yet.
 func (n *Nominator) updateNominatedPod(old *corev1.Pod, pod *fwk.PodInfo) {
 	node := pod.Pod.Status.NominatedNodeName
 	if old.Status.NominatedNodeName == "" && pod.Pod.Status.NominatedNodeName == "" {
@@ -40,7 +40,7 @@ func (n *Nominator) updateNominatedPod(old *corev1.Pod, pod *fwk.PodInfo) {
 	n.AddNominatedPod(pod, node)
 }
 
-// DeleteNominatedPodIfExists forgets a pod.
+// DeleteNominatedPodIfExists removes a pod's nomination, if it has one.
 func (n *Nominator) DeleteNominatedPodIfExists(uid types.UID) {
 	node, known := n.nodeOf[uid]
 	if !known {
@@ -55,8 +55,8 @@ func (n *Nominator) DeleteNominatedPodIfExists(uid types.UID) {
 	}
 }
 
-// Nominates reports whether any pod waits for room on a node.
+// HasNominatedPods reports whether any pod is nominated to a node.
 func (n *Nominator) Nominates() bool { return len(n.nodeOf) > 0 }
 
-// NominatedPodsForNode returns the pods that wait for room on a node. The slice must not be changed.
+// NominatedPodsForNode returns the pods nominated to a node. The slice must not be modified.
 func (n *Nominator) NominatedPodsForNode(node string) []*fwk.PodInfo { return n.byNode[node] }

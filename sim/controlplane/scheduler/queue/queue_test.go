@@ -16,7 +16,7 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// fit is a plugin that wants to hear of deleted pods, and hints that only those named "helpful" help.
+// fakeFitPlugin registers for pod deletions, with a hint that accepts only a pod named "helpful".
 type fit struct{}
 
 func (fit) Name() string { return "Fit" }
@@ -61,12 +61,12 @@ func TestPriorityThenAge(t *testing.T) {
 	assert.Equal(t, []string{"important", "old", "young", "unimportant"}, order)
 }
 
-// Back-offs are counted from the refusal and seen at ticks: of the process's own ticker up to v1.32, at whole seconds
-// after.
+// A backoff starts at the failed attempt and ends at the next flush tick. Ticks count from the queue's start up to
+// v1.32, and fall on whole seconds after that.
 func TestBackoffTimes(t *testing.T) {
 	for _, tc := range []struct {
 		minor int
-		want  []time.Duration // from the refusal, which is 300 ms after a tick
+		want  []time.Duration // milliseconds from the failure, which occurs 300ms after a tick
 	}{
 		{31, []time.Duration{1700, 2700, 4700, 8700, 10700, 10700}},
 		{36, []time.Duration{1700, 2700, 4700, 8700, 10700, 10700}},
@@ -79,7 +79,7 @@ func TestBackoffTimes(t *testing.T) {
 			refusedAt := sim.Time(0).Add(time.Duration(100*(i+1))*time.Second + 300*time.Millisecond)
 			require.NoError(t, k.RunUntil(refusedAt))
 			q.inFlight["p"] = info
-			info.UnschedulablePlugins = nil // an error: no plugin has to be asked, and an idle scheduler leaves it alone
+			info.UnschedulablePlugins = nil // simulate an error, so that no event is needed and the pod is not popped early
 			q.AddUnschedulableIfNotPresent(info)
 			at := sim.Time(-1)
 			for at < 0 && k.Now() < refusedAt.Add(30*time.Second) {
@@ -132,7 +132,7 @@ func TestHintsAreAskedFromV132(t *testing.T) {
 	}
 }
 
-// Whatever is done to the queue, a pod is in one place only, and each that is not popped or deleted is somewhere.
+// After any sequence of operations, every pod that was not scheduled or deleted is in exactly one part of the queue.
 func TestQueueKeepsEveryPodOnce(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		k := sim.New(1)
@@ -177,7 +177,7 @@ func TestQueueKeepsEveryPodOnce(t *testing.T) {
 					seen[p.Name]++
 				}
 				require.Len(r, seen, len(there))
-				for n := range there { // any order: each for itself
+				for n := range there { // any order: each pod is checked independently
 					require.Equal(r, 1, seen[n], n)
 				}
 				require.Len(r, q.byUID, len(there))

@@ -12,41 +12,44 @@ import (
 )
 
 const (
-	// DefaultPodInitialBackoff is the first back-off (apis/config/v1/defaults.go podInitialBackoffSeconds).
+	// DefaultPodInitialBackoff is a pod's backoff after its first failed attempt (apis/config/v1/defaults.go
+	// podInitialBackoffSeconds).
 	DefaultPodInitialBackoff = time.Second
-	// DefaultPodMaxBackoff is the longest (podMaxBackoffSeconds).
+	// DefaultPodMaxBackoff is a pod's maximum backoff (podMaxBackoffSeconds).
 	DefaultPodMaxBackoff = 10 * time.Second
-	// flushInterval is how often pods are looked for that have waited too long (scheduling_queue.go Run).
+	// flushInterval is the interval at which pods that have been unschedulable for too long are requeued
+	// (scheduling_queue.go Run).
 	flushInterval = 30 * time.Second
 )
 
-// QueuedPodInfo is a pod on its way to a node.
+// QueuedPodInfo is a pod in the scheduling queue, with its queueing state.
 type QueuedPodInfo struct {
 	*fwk.PodInfo
-	// Timestamp is when the pod was added, or was last refused.
+	// Timestamp is when the pod was added or last rejected.
 	Timestamp sim.Time
 	Attempts  int
-	// UnschedulablePlugins are those that refused the pod the last time; none after an error.
+	// UnschedulablePlugins lists the plugins that rejected the pod in its last attempt. It is empty after an error.
 	UnschedulablePlugins []string
-	// Cause is why it is tried now. Since, Wait and Setting tell of the wait that ended with it, if a timer ended it.
+	// Cause is the trace event that led to the current attempt. If a timer did, Since, Wait and Setting describe the
+	// preceding wait.
 	Cause   sim.EventID
 	Since   sim.EventID
 	Wait    time.Duration
 	Setting string
-	// Failed is the trace event of the last refusal.
+	// LastFailure is the trace event of the pod's last failed attempt.
 	Failed sim.EventID
 
-	unschedulable     int // refusals
-	errors            int // errors in a row
-	tries             int // both, in releases that do not tell them apart
+	unschedulable     int // number of rejections
+	errors            int // number of consecutive errors
+	tries             int // number of rejections and errors, for releases that do not distinguish them
 	backoffExpiration sim.Time
 	gatingPlugin      string
 	place             place
 	index             int
-	sequence          uint64 // breaks ties
+	sequence          uint64 // insertion order, used to break ties
 }
 
-// place is where a queued pod is.
+// queueLocation identifies the part of the scheduling queue that holds a pod.
 type place uint8
 
 const (
@@ -57,7 +60,7 @@ const (
 	unschedulablePods
 )
 
-// Config is what a queue works with.
+// Config holds the settings and plugins of a PriorityQueue.
 type Config struct {
 	Scope                     *sim.Scope
 	Features                  *fwk.Features
@@ -77,15 +80,15 @@ type PriorityQueue struct {
 	kernel *sim.Kernel
 	hints  []registration
 
-	byUID    map[types.UID]*QueuedPodInfo // those that are somewhere
+	byUID    map[types.UID]*QueuedPodInfo // all queued pods, excluding those in flight
 	active   podHeap
 	backoff  podHeap
-	failed   podHeap // back-off after errors
+	failed   podHeap // pods that are backing off after an error
 	pool     []*QueuedPodInfo
 	sequence uint64
 
 	inFlight map[types.UID]*QueuedPodInfo
-	missed   []missedChange // while pods were in flight
+	missed   []missedChange // cluster events that occurred while pods were in flight
 	ready    sim.Signal
 
 	started    sim.Time
@@ -94,20 +97,20 @@ type PriorityQueue struct {
 	leftoverAt sim.Timer
 }
 
-// missedChange is an event that a pod in flight could not be told of.
+// inFlightChange is a cluster event that occurred while a pod was being scheduled.
 type missedChange struct {
 	fwk.Change
 	cause sim.EventID
 }
 
-// registration is an event that a plugin wants to hear of.
+// eventRegistration is a cluster event that a plugin has registered for, with its queueing hint.
 type registration struct {
 	plugin string
 	event  fwk.ClusterEvent
 	hint   fwk.Hint
 }
 
-// New makes a queue; Run starts its timers.
+// New returns an empty queue. Call Run to start its timers.
 func New(config Config) *PriorityQueue {
 	q := &PriorityQueue{Nominator: newNominator(), config: config, kernel: config.Scope.Kernel(),
 		byUID: map[types.UID]*QueuedPodInfo{}, inFlight: map[types.UID]*QueuedPodInfo{}}
@@ -125,10 +128,10 @@ func New(config Config) *PriorityQueue {
 	return q
 }
 
-// register notes the events of a plugin. What hears of new nodes hears of every change of taints and labels, too: until
-// v1.31 a new node was passed over for pods that did not tolerate its taints, and the removal of the taints was all
-// that was left, up to v1.23 not even that; the registration has stayed (pkg/scheduler/scheduler.go
-// buildQueueingHintMap).
+// register records the events that a plugin registers for. A plugin that registers for new nodes also gets taint and
+// label changes. Up to v1.31, a new node did not requeue pods that did not tolerate its taints, so they depended on the
+// taints' removal (and up to v1.23 they missed that too). Later releases keep the extra registration
+// (pkg/scheduler/scheduler.go buildQueueingHintMap).
 func (q *PriorityQueue) register(pl fwk.EnqueueExtensions) {
 	added, taints := false, false
 	for _, e := range pl.EventsToRegister() {
@@ -161,12 +164,12 @@ func less(a, b *QueuedPodInfo) bool {
 	return a.sequence < b.sequence
 }
 
-// Len returns how many pods are in the active queue, the back-off queues and the pool.
+// Len returns the number of pods in the active queue, the backoff queues and the unschedulable pool.
 func (q *PriorityQueue) Len() (active, backoff, unschedulable int) {
 	return q.active.len(), q.backoff.len() + q.failed.len(), len(q.pool)
 }
 
-// Add takes in a new pod.
+// Add adds a new pod to the queue, unless it is already queued or in flight.
 func (q *PriorityQueue) Add(pod *fwk.PodInfo) {
 	if q.byUID[pod.Pod.UID] == nil && q.inFlight[pod.Pod.UID] == nil {
 		q.add(pod)
@@ -181,8 +184,9 @@ func (q *PriorityQueue) add(pod *fwk.PodInfo) {
 	}
 }
 
-// Pop takes out the pod that is to be tried next, waiting however long for one. From v1.33 on an idle scheduler takes
-// pods out of their back-off. The pod is in flight until AddUnschedulableIfNotPresent or Done.
+// Pop removes and returns the next pod to schedule, blocking until there is one. Since v1.33, it takes pods from the
+// backoff queue if the active queue is empty. The pod is in flight until AddUnschedulableIfNotPresent or Done is
+// called.
 func (q *PriorityQueue) Pop(p *sim.Proc) *QueuedPodInfo {
 	for {
 		if info := q.TryPop(); info != nil {
@@ -192,7 +196,7 @@ func (q *PriorityQueue) Pop(p *sim.Proc) *QueuedPodInfo {
 	}
 }
 
-// TryPop is Pop without waiting: nil when there is none.
+// TryPop is like Pop but returns nil instead of blocking.
 func (q *PriorityQueue) TryPop() *QueuedPodInfo {
 	info := q.active.peek()
 	if info == nil && q.config.Features.PopFromBackoffQ {
@@ -207,7 +211,7 @@ func (q *PriorityQueue) TryPop() *QueuedPodInfo {
 	return info
 }
 
-// Done ends the flight of a pod that does not come back.
+// Done marks a pod as no longer in flight, without requeuing it.
 func (q *PriorityQueue) Done(uid types.UID) {
 	delete(q.inFlight, uid)
 	if len(q.inFlight) == 0 {
@@ -215,8 +219,8 @@ func (q *PriorityQueue) Done(uid types.UID) {
 	}
 }
 
-// AddUnschedulableIfNotPresent takes back a pod in flight that was refused by its UnschedulablePlugins, or, without
-// any, met an error.
+// AddUnschedulableIfNotPresent returns an in-flight pod to the queue after it was rejected by its UnschedulablePlugins
+// or, if there are none, after an error.
 func (q *PriorityQueue) AddUnschedulableIfNotPresent(info *QueuedPodInfo) {
 	defer q.Done(info.Pod.UID)
 	if q.byUID[info.Pod.UID] != nil {
@@ -232,7 +236,7 @@ func (q *PriorityQueue) AddUnschedulableIfNotPresent(info *QueuedPodInfo) {
 	q.addToPool(info)
 }
 
-// countFailure counts what the back-off depends on.
+// countFailure updates the failure counts that determine the pod's backoff.
 func (q *PriorityQueue) countFailure(info *QueuedPodInfo) {
 	if q.config.Features.BackoffForgets && q.kernel.Now().Sub(info.Timestamp) > q.config.PodMaxBackoff {
 		info.tries = 0
@@ -246,7 +250,8 @@ func (q *PriorityQueue) countFailure(info *QueuedPodInfo) {
 	}
 }
 
-// worthRetryingAlready reports whether something happened during the flight that may help, or nothing is known.
+// shouldRequeueNow reports whether a failed pod should skip the unschedulable pool, because it failed with an error or
+// a relevant event occurred while it was in flight.
 func (q *PriorityQueue) worthRetryingAlready(info *QueuedPodInfo) bool {
 	if len(info.UnschedulablePlugins) == 0 && (q.config.Features.ErrorsRetried || !q.config.Features.Backoff) {
 		return true
@@ -260,7 +265,7 @@ func (q *PriorityQueue) worthRetryingAlready(info *QueuedPodInfo) bool {
 	return false
 }
 
-// Update takes over a newer version of a pod that has no node yet.
+// Update stores a newer version of an unscheduled pod and requeues it if the change may make it schedulable.
 func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 	if q.inFlight[pod.Pod.UID] != nil && q.config.Features.QueueingHints {
 		q.miss(podChanges(old, pod.Pod)...)
@@ -268,7 +273,7 @@ func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 	}
 	info := q.byUID[pod.Pod.UID]
 	if info == nil {
-		q.add(pod) // without hints also one in flight, which does not come back then
+		q.add(pod) // without queueing hints, this also adds an in-flight pod, which is then not requeued again
 		return
 	}
 	info.PodInfo = pod
@@ -316,7 +321,7 @@ func podChanges(old, pod *corev1.Pod) []fwk.Change {
 	return changes
 }
 
-// podUpdated reports whether more than the status of a pod changed (scheduling_queue.go isPodUpdated).
+// isPodUpdated reports whether anything other than a pod's status has changed, as in scheduling_queue.go.
 func podUpdated(old, pod *corev1.Pod) bool {
 	return old.Generation != pod.Generation || (old.DeletionTimestamp == nil) != (pod.DeletionTimestamp == nil) ||
 		!api.SameLabels(old.Annotations, pod.Annotations) ||
@@ -324,7 +329,7 @@ func podUpdated(old, pod *corev1.Pod) bool {
 		fwk.PodSchedulingPropertiesChange(old, pod)[0].Action != fwk.Update
 }
 
-// Delete forgets a pod.
+// Delete removes a pod and its nomination from the queue.
 func (q *PriorityQueue) Delete(uid types.UID) {
 	q.DeleteNominatedPodIfExists(uid)
 	if info := q.byUID[uid]; info != nil {
@@ -332,12 +337,12 @@ func (q *PriorityQueue) Delete(uid types.UID) {
 	}
 }
 
-// Holds reports whether a pod is in the queue or in flight.
+// Has reports whether a pod is queued or in flight.
 func (q *PriorityQueue) Holds(uid types.UID) bool {
 	return q.byUID[uid] != nil || q.inFlight[uid] != nil
 }
 
-// Activate moves a pod to the active queue at once, whatever it waits for.
+// Activate moves a pod to the active queue immediately, skipping any backoff.
 func (q *PriorityQueue) Activate(uid types.UID) {
 	if info := q.byUID[uid]; info != nil && info.place != activeQ {
 		q.take(info)
@@ -377,7 +382,8 @@ func (q *PriorityQueue) addToPool(info *QueuedPodInfo) {
 	q.scheduleLeftover()
 }
 
-// gated runs the PreEnqueue plugins; the first that refuses keeps the pod in the pool.
+// isGated runs the PreEnqueue plugins and reports whether one of them rejects the pod. It records that plugin as the
+// pod's gating plugin.
 func (q *PriorityQueue) gated(info *QueuedPodInfo) bool {
 	info.gatingPlugin = ""
 	for _, pl := range q.config.PreEnqueue {
@@ -399,7 +405,8 @@ func appendNew(names []string, name string) []string {
 	return append(names[:len(names):len(names)], name)
 }
 
-// moveToActiveQ puts a pod that is nowhere into the active queue, or into the pool if it is gated.
+// moveToActiveQ adds a pod that is in no queue to the active queue and returns true. A gated pod goes to the
+// unschedulable pool instead.
 func (q *PriorityQueue) moveToActiveQ(info *QueuedPodInfo) bool {
 	if info.Cause == 0 {
 		info.Cause = q.kernel.Cause()

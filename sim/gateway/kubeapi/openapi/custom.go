@@ -11,16 +11,16 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// Models the schemas of custom resources (apiextensions-apiserver pkg/controller/openapi/builder and
-// pkg/controller/openapi/v2, v0.36). Leaves out: that releases before v1.15 do not publish them.
+// Models the OpenAPI schemas of custom resources (apiextensions-apiserver pkg/controller/openapi/builder and
+// pkg/controller/openapi/v2, v0.36). Leaves out: their absence in releases before v1.15.
 
-// defineCustom adds the schema of a version of a definition, and returns its name.
+// defineCustom adds the schema for one version of a CRD and returns the schema's name.
 func (w *writer) defineCustom(gvk schema.GroupVersionKind, v *crd.Version) string {
 	root := &crd.Schema{Type: "object", PreserveUnknownFields: true}
 	if v.Schema != nil && v.Schema.OpenAPIV3Schema != nil {
 		root = v.Schema.OpenAPIV3Schema
 	}
-	// Clients of version 2 refuse unknown fields of an object that has any properties.
+	// OpenAPI v2 clients reject unknown fields in any object that declares properties.
 	s := object{"type": "object"}
 	if !w.v2 || !root.PreserveUnknownFields {
 		s = w.withMeta(w.custom(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
@@ -37,7 +37,7 @@ func (w *writer) defineCustom(gvk schema.GroupVersionKind, v *crd.Version) strin
 	return name
 }
 
-// custom returns a definition's schema as it is published.
+// convertCRDSchema converts a CRD's schema to its published OpenAPI form.
 func (w *writer) custom(from *crd.Schema) object {
 	if from == nil {
 		return object{}
@@ -79,7 +79,7 @@ func (w *writer) customValue(value any) any {
 		return list
 	case map[string]*crd.Schema:
 		properties := object{}
-		for name, s := range v { // any order: fills a map
+		for name, s := range v { // any order: the loop only fills a map
 			properties[name] = w.custom(s)
 		}
 		return properties
@@ -87,7 +87,7 @@ func (w *writer) customValue(value any) any {
 	return value
 }
 
-// forV2 removes what version 2 cannot say, and what would make its clients refuse valid objects.
+// pruneForV2 removes keywords that OpenAPI v2 cannot express or that would make its clients reject valid objects.
 func forV2(s object, from *crd.Schema) {
 	drop := []string{"allOf", "anyOf", "oneOf", "not", "nullable", "default"}
 	if from.Nullable || from.PreserveUnknownFields {

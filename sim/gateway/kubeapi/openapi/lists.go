@@ -27,11 +27,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// documented is a type of the API. Its texts are by the names of its fields, and "" is the type itself.
+// swaggerDocumented is an API type with documentation. SwaggerDoc maps field names to descriptions; the key ""
+// describes the type itself.
 type documented interface{ SwaggerDoc() map[string]string }
 
-// stableTypes returns the kinds of the stable API groups, by the names of their schemas. ksim has no other use for the
-// types of lists, so its resources do not name them.
+// stableTypes returns the kinds in the stable API groups, keyed by schema name. It is needed for the list types, which
+// ksim's resources do not refer to.
 func stableTypes() map[string]documented {
 	scheme, groups := runtime.NewScheme(), runtime.NewSchemeBuilder(
 		admissionregistrationv1.AddToScheme, appsv1.AddToScheme, autoscalingv1.AddToScheme,
@@ -39,9 +40,9 @@ func stableTypes() map[string]documented {
 		corev1.AddToScheme, discoveryv1.AddToScheme, eventsv1.AddToScheme, flowcontrolv1.AddToScheme,
 		networkingv1.AddToScheme, nodev1.AddToScheme, policyv1.AddToScheme, rbacv1.AddToScheme,
 		resourcev1.AddToScheme, schedulingv1.AddToScheme, storagev1.AddToScheme)
-	_ = groups.AddToScheme(scheme) // cannot fail
+	_ = groups.AddToScheme(scheme) // registering built-in types cannot fail
 	types := map[string]documented{}
-	for _, t := range scheme.AllKnownTypes() { // any order: fills a map
+	for _, t := range scheme.AllKnownTypes() { // any order: the loop only fills a map
 		if d, ok := reflect.New(t).Interface().(documented); ok {
 			types[nameOf(t)] = d
 		}
@@ -49,7 +50,7 @@ func stableTypes() map[string]documented {
 	return types
 }
 
-// defineList adds the schema of a list of a kind, and returns its name.
+// defineList adds the schema of a kind's list type and returns the schema's name.
 func (w *writer) defineList(item string, gvk schema.GroupVersionKind, listKind string) string {
 	name := strings.TrimSuffix(item, gvk.Kind) + listKind
 	if w.schemas[name] == nil {

@@ -1,9 +1,9 @@
-// Package openapi writes the OpenAPI documents of an API server, in versions 2 and 3.
+// Package openapi generates an API server's OpenAPI v2 and v3 documents.
 //
-// It makes them from the catalog of discovery, from the Go types of the API with their documentation and markers, and
-// from the schemas of CustomResourceDefinitions. So they describe what the simulated server takes.
+// It builds them from the discovery catalog, from the API's Go types with their documentation and markers, and from the
+// schemas of CustomResourceDefinitions. They therefore describe what the simulated server accepts.
 //
-// What always holds: a document is made once in a run, and again only when a definition in it has changed.
+// Each document is generated once per run, and again only when one of its CRDs changes.
 //
 // Start reading at Documents.V3.
 package openapi
@@ -26,32 +26,32 @@ import (
 	"ksim/sim/shell/kubectl/explain"
 )
 
-// Models /openapi/v2 and /openapi/v3 (kube-openapi pkg/builder, pkg/builder3, pkg/handler3, v0.36). Leaves out: the
-// documents of other servers and of paths without resources, version 3 as protobuf, and ETags.
+// Models /openapi/v2 and /openapi/v3 (kube-openapi pkg/builder, pkg/builder3, pkg/handler3, v0.36). Leaves out:
+// documents for aggregated API servers and non-resource paths, OpenAPI v3 as protobuf, and ETags.
 
-// V3From is the first minor release that serves version 3 by default (feature gate OpenAPIV3).
+// V3MinMinor is the first Kubernetes minor release that serves OpenAPI v3 by default (feature gate OpenAPIV3).
 const V3From = 24
 
-// object is an object of JSON.
+// object is a JSON object.
 type object = map[string]any
 
-// Documents are those of one release.
+// Documents generates and caches the OpenAPI documents of one Kubernetes release.
 type Documents struct {
 	builtin *discovery.Catalog
 	types   explain.Definitions
 	markers markers.Table
 	stable  map[string]documented
-	made    map[string]document // by path, and for version 2 by format
+	made    map[string]document // v3 documents by path, and the v2 document by format
 }
 
 type document struct {
-	hash string // of what it was made from
+	hash string // hash of the inputs that the document was generated from
 	body []byte
 }
 
 type memoKey struct{ minor int }
 
-// Of returns the documents of a release. All API servers of a run share them.
+// ForRelease returns the documents of a release. They are shared by all API servers in a run.
 func Of(k *sim.Kernel, release *api.Release) *Documents {
 	return k.Memo(memoKey{release.Minor}, func() any {
 		return &Documents{builtin: discovery.Builtin(release), types: explain.ReadDefinitions(), markers: markers.Read(),
@@ -66,13 +66,13 @@ func (d *Documents) Index(custom []*api.Resource) ([]byte, error) {
 		path := discovery.Path(v.GroupVersion)
 		paths[path[1:]] = object{"serverRelativeURL": "/openapi/v3" + path + "?hash=" + d.hash(v)}
 	}
-	maps.DeleteFunc(d.made, func(name string, _ document) bool { // the last definition of that version is gone
+	maps.DeleteFunc(d.made, func(name string, _ document) bool { // drop cached documents for versions whose last CRD was deleted
 		return strings.HasPrefix(name, "/") && paths[name[1:]] == nil
 	})
 	return json.Marshal(object{"paths": paths})
 }
 
-// V3 returns the document for a path such as /apis/apps/v1, or nil if no version has that path.
+// V3 returns the OpenAPI v3 document for a path such as /apis/apps/v1, or nil if no API version has that path.
 func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
 	for _, v := range d.builtin.With(custom, nil).Versions {
 		if discovery.Path(v.GroupVersion) == path {
@@ -82,7 +82,7 @@ func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
 	return nil, nil
 }
 
-// V2 returns the one document of version 2, as JSON or as protobuf.
+// V2 returns the single OpenAPI v2 document, as JSON or protobuf.
 func (d *Documents) V2(custom []*api.Resource, protobuf bool) ([]byte, error) {
 	all := d.builtin.With(custom, nil).Versions
 	text, err := d.once("json", d.hash(all...), func() ([]byte, error) { return d.write(true, all...) })
@@ -109,7 +109,7 @@ func (d *Documents) once(name, hash string, write func() ([]byte, error)) ([]byt
 	return d.made[name].body, nil
 }
 
-// hash changes when the document of these versions does.
+// hash returns a value that changes whenever the document for the given API versions changes.
 func (d *Documents) hash(versions ...*discovery.Version) string {
 	sum := sha512.New()
 	for _, v := range versions {
@@ -123,7 +123,7 @@ func (d *Documents) hash(versions ...*discovery.Version) string {
 	return fmt.Sprintf("%X", sum.Sum(nil))
 }
 
-// writer makes one document.
+// writer builds one OpenAPI document.
 type writer struct {
 	*Documents
 	v2                         bool
@@ -149,7 +149,7 @@ func (d *Documents) write(v2 bool, versions ...*discovery.Version) ([]byte, erro
 	return json.Marshal(doc)
 }
 
-// set gives a key a value, unless that is empty.
+// setIfNotEmpty sets o[key] to value unless value is empty.
 func set[T ~string | ~[]string](o object, key string, value T) {
 	if len(value) > 0 {
 		o[key] = value

@@ -20,15 +20,15 @@ import (
 	"ksim/sim/api/discovery"
 )
 
-// Models the paths and operations of resources (apiserver pkg/endpoints/installer.go, v0.36). Leaves out: the
-// deprecated paths under /watch, paths below a proxy, and that some deletions answer with the object.
+// Models the OpenAPI paths and operations of resources (apiserver pkg/endpoints/installer.go, v0.36). Leaves out: the
+// deprecated paths under /watch, paths below a proxy, and delete operations that return the object.
 
-// parametersFrom has the first minor release of the parameters that not all releases have.
+// parameterMinMinor maps query parameters that older releases lack to the minor release that introduced them.
 var parametersFrom = map[string]int{"dryRun": 13, "fieldManager": 14, "force": 14, "allowWatchBookmarks": 15,
 	"resourceVersionMatch": 19, "fieldValidation": 25, "sendInitialEvents": 27,
 	"ignoreStoreReadErrorWithClusterBreakingPotential": 32, "stream": 32, "shardSelector": 36}
 
-// applyFrom is the first minor release with server-side apply.
+// applyMinMinor is the first minor release with server-side apply.
 const applyFrom = 16
 
 // endpoint is a resource or a subresource.
@@ -37,18 +37,18 @@ type endpoint struct {
 	of      *discovery.Resource
 	sub     string
 	kind    schema.GroupVersionKind
-	untyped bool   // ksim has no Go type for its kind
-	schema  string // the name of its kind's; "": it is not about objects
+	untyped bool   // ksim has no Go type for the endpoint's kind
+	schema  string // schema name of the endpoint's kind; "" for streaming and proxy endpoints
 }
 
-// operation is one method of a path.
+// operation describes one HTTP method on a path.
 type operation struct {
 	method, action string
-	id             string // %s stands for the group and the version
+	id             string // operationId format, in which %s is the group and version
 	description    string
-	options        reflect.Type // has the parameters of the query
-	body, answer   string       // the names of their schemas
-	alsoStatuses   []string     // of success, besides 200
+	options        reflect.Type // the options struct that defines the query parameters
+	body, answer   string       // schema names of the request and response bodies
+	alsoStatuses   []string     // success status codes other than 200
 }
 
 func (w *writer) addVersion(v *discovery.Version) {
@@ -73,7 +73,7 @@ func (w *writer) addVersion(v *discovery.Version) {
 	}
 }
 
-// object returns an empty object of the endpoint's kind, in its version.
+// newObject returns an empty object of the endpoint's kind and version.
 func (e *endpoint) object() api.Object {
 	own, _ := discovery.OwnKind(e.sub)
 	switch {
@@ -89,7 +89,7 @@ func (e *endpoint) object() api.Object {
 	return &corev1.ComponentStatus{}
 }
 
-// defineKind adds the schema of the endpoint's kind, and returns its name.
+// defineKind adds the schema of the endpoint's kind and returns the schema's name.
 func (w *writer) defineKind(e *endpoint) string {
 	var name string
 	stored := e.of.Stored
@@ -101,7 +101,7 @@ func (w *writer) defineKind(e *endpoint) string {
 		name = w.defineCustom(e.kind, stored.Version)
 	case e.kind == api.CustomResourceDefinitions.GVK:
 		name = w.define(reflect.TypeFor[crd.Definition]())
-	case e.untyped, version == "extensions/v1beta1", version == "apps/v1beta1": // these two require fewer fields
+	case e.untyped, version == "extensions/v1beta1", version == "apps/v1beta1": // these two beta versions have fewer required fields
 		name = w.defineCustom(e.kind, &crd.Version{})
 	default:
 		name = w.define(reflect.TypeOf(obj).Elem())
@@ -134,7 +134,7 @@ func (w *writer) addVerbs(e *endpoint, verbs []string) {
 	}
 }
 
-// operationFor returns the operation of a verb, or nil for a watch, which is a parameter of a list.
+// operationFor returns the operation for a verb. It returns nil for watch, which is a parameter of list.
 func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operation {
 	kind := e.of.Kind
 	what := scope + kind + title(e.sub)
@@ -182,7 +182,7 @@ func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operati
 	return nil
 }
 
-// streamOperation returns the operation of a subresource that leads to a container or a node.
+// streamOperation returns the operation for a subresource that connects to a container or node.
 func streamOperation(e *endpoint, verb api.Verb, what, specified string) *operation {
 	options := map[string]reflect.Type{"log": reflect.TypeFor[corev1.PodLogOptions](),
 		"exec": reflect.TypeFor[corev1.PodExecOptions](), "attach": reflect.TypeFor[corev1.PodAttachOptions](),
@@ -196,7 +196,7 @@ func streamOperation(e *endpoint, verb api.Verb, what, specified string) *operat
 		description: fmt.Sprintf("connect %s requests to %s of %s", strings.ToUpper(method), e.sub, e.of.Kind)}
 }
 
-// title joins the words of a name, each with a capital letter.
+// camelCase converts a name separated by dots or dashes to CamelCase.
 func title(name string) string {
 	var text string
 	for word := range strings.FieldsFuncSeq(name, func(r rune) bool { return r == '.' || r == '-' }) {
@@ -205,7 +205,7 @@ func title(name string) string {
 	return text
 }
 
-// pathItem returns what is said of a path, and adds it if it is new.
+// pathItem returns the OpenAPI path item for path, creating it if needed.
 func (w *writer) pathItem(path string, e *endpoint) object {
 	if item, ok := w.paths[path].(object); ok {
 		return item
@@ -234,7 +234,7 @@ func (w *writer) parameter(in, name, kind, description string) object {
 		return p
 	}
 	maps.Copy(p, value)
-	if name == "name" || name == "dryRun" || name == "fieldValidation" { // kubectl follows no reference to the last two
+	if name == "name" || name == "dryRun" || name == "fieldValidation" { // inline these; kubectl does not resolve references to dryRun or fieldValidation
 		return p
 	}
 	shared := fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(description)))
@@ -242,7 +242,7 @@ func (w *writer) parameter(in, name, kind, description string) object {
 	return object{"$ref": "#/parameters/" + shared}
 }
 
-// query returns the parameters of an operation: the fields of its options that are not objects.
+// queryParameters returns an operation's query parameters, which are the non-struct fields of its options type.
 func (w *writer) query(o *operation) []any {
 	if o.options == nil {
 		return nil
@@ -266,7 +266,7 @@ func (w *writer) query(o *operation) []any {
 	return parameters
 }
 
-// media returns the types of an operation's body and of its answer.
+// mediaTypes returns the media types that an operation consumes and produces.
 func (w *writer) media(e *endpoint, o *operation) (takes, gives []string) {
 	takes, gives = []string{"*/*"}, []string{"application/json", "application/yaml"}
 	switch {
@@ -287,7 +287,7 @@ func (w *writer) media(e *endpoint, o *operation) (takes, gives []string) {
 	return takes, gives
 }
 
-// payload returns how a body or an answer is described.
+// payload returns the OpenAPI description of a request or response body.
 func (w *writer) payload(name string, media []string) object {
 	s := object{"type": "string"}
 	if name != "" {

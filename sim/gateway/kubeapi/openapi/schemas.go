@@ -15,15 +15,15 @@ import (
 	"ksim/sim/shell/kubectl/explain"
 )
 
-// Models the schemas of built-in kinds (kube-openapi pkg/generators, v0.36). Leaves out: x-kubernetes-unions, the
-// allowed values of a list's items, the descriptions of a CustomResourceDefinition's fields, and the fields of an
-// APIService. Descriptions, required fields and allowed values are those of the types in go.mod in every release. So
-// are the fields that sim/api/fields has no first release for, such as those of statuses.
+// Models the OpenAPI schemas of built-in kinds (kube-openapi pkg/generators, v0.36). Leaves out: x-kubernetes-unions,
+// enums of list items, descriptions of a CustomResourceDefinition's fields, and the fields of an APIService. For every
+// release, descriptions, required fields and enums come from the types in go.mod. So do fields for which sim/api/fields
+// records no first release, such as status fields.
 
 const gvkExtension = "x-kubernetes-group-version-kind"
 
-// opaque has the types that JSON has as one value, or whose fields are not known. Their documentation upstream is not
-// part of the types, so these sentences are ksim's.
+// opaqueTypeDescriptions covers the types that are encoded as a single JSON value or whose fields are unknown. Their
+// upstream documentation is not available at run time, so the descriptions are ksim's own.
 var opaque = map[string]string{
 	"Time":         "Time is a point in time in RFC 3339 form, to the second.",
 	"MicroTime":    "MicroTime is a point in time in RFC 3339 form, to the microsecond.",
@@ -34,7 +34,8 @@ var opaque = map[string]string{
 	"FieldsV1":     "",
 }
 
-// definitionNames has upstream's names of the types of package crd, apart from those that it only prefixes.
+// upstreamCRDTypeNames maps types in package crd to their upstream names. Unlisted types get the prefix
+// CustomResourceDefinition.
 var definitionNames = map[string]string{"Definition": "CustomResourceDefinition", "Schema": "JSONSchemaProps",
 	"Validation": "CustomResourceValidation", "Subresources": "CustomResourceSubresources",
 	"Column": "CustomResourceColumnDefinition", "SelectableField": "SelectableField"}
@@ -43,7 +44,7 @@ func ofDefinition(t reflect.Type) bool {
 	return t.PkgPath() == reflect.TypeFor[crd.Definition]().PkgPath()
 }
 
-// nameOf returns the name of a type's schema: io.k8s.api.apps.v1.Deployment.
+// schemaName returns the name of a type's schema, such as io.k8s.api.apps.v1.Deployment.
 func nameOf(t reflect.Type) string {
 	if ofDefinition(t) {
 		return "io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1." +
@@ -66,7 +67,8 @@ func (w *writer) ref(name string) object {
 	return object{"$ref": "#/components/schemas/" + name}
 }
 
-// described returns a schema with a description. Version 3 allows nothing beside a reference, so that moves down.
+// withDescription adds a description to a schema. OpenAPI v3 allows no siblings of $ref, so a reference is wrapped in
+// allOf.
 func (w *writer) described(s object, description string) object {
 	set(s, "description", description)
 	if ref, is := s["$ref"]; is && !w.v2 && len(s) > 1 {
@@ -76,7 +78,7 @@ func (w *writer) described(s object, description string) object {
 	return s
 }
 
-// define adds the schema of a struct, and of all that it refers to, and returns its name.
+// define adds the schemas of a struct type and of all types it refers to, and returns the schema's name.
 func (w *writer) define(t reflect.Type) string {
 	name := nameOf(t)
 	if w.schemas[name] != nil {
@@ -109,7 +111,7 @@ func (w *writer) define(t reflect.Type) string {
 	return name
 }
 
-// scalar completes the schema of a type that says itself what it is in JSON.
+// setScalarType fills in the schema of a type that declares its own OpenAPI type and format.
 func (w *writer) scalar(s object, t reflect.Type) {
 	zero := reflect.Zero(t).Interface()
 	if says, ok := zero.(interface {
@@ -147,18 +149,18 @@ func (w *writer) property(f *explain.Field) object {
 	return w.described(s, f.Description)
 }
 
-// isStruct reports whether a type is an object in JSON that is never null.
+// isStruct reports whether a type is encoded as a JSON object that is never null.
 func isStruct(t reflect.Type) bool {
 	_, isOpaque := opaque[t.Name()]
 	return t.Kind() == reflect.Struct && !isOpaque
 }
 
-// use returns the schema of a value of a type.
+// schemaFor returns the schema for a value of type t.
 func (w *writer) use(t reflect.Type) object {
 	switch t {
 	case reflect.TypeFor[json.RawMessage](), reflect.TypeFor[any](), reflect.TypeFor[crd.SchemaOrBool]():
 		return object{}
-	case reflect.TypeFor[json.Number](), reflect.TypeFor[float64](): // float: only its type is described
+	case reflect.TypeFor[json.Number](), reflect.TypeFor[float64](): // float: only the type is inspected, no arithmetic is done
 		return object{"type": "number", "format": "double"}
 	case reflect.TypeFor[[]byte]():
 		return object{"type": "string", "format": "byte"}
@@ -184,7 +186,7 @@ func (w *writer) use(t reflect.Type) object {
 	return object{"type": "integer", "format": "int64"}
 }
 
-// element returns the schema of what a list or a map holds.
+// elementSchema returns the schema for list elements or map values of type t.
 func (w *writer) element(t reflect.Type) object {
 	s := w.use(t)
 	switch {
@@ -199,7 +201,7 @@ func (w *writer) element(t reflect.Type) object {
 	return w.described(s, "")
 }
 
-// addKind notes that a schema is that of a kind. Versions with the same fields share a schema.
+// addKind adds gvk to a schema's x-kubernetes-group-version-kind list. Versions with identical fields share a schema.
 func (w *writer) addKind(name string, gvk schema.GroupVersionKind) {
 	s := w.schemas[name].(object)
 	if kinds, _ := s[gvkExtension].([]metav1.GroupVersionKind); !slices.Contains(kinds, metav1.GroupVersionKind(gvk)) {
@@ -207,7 +209,7 @@ func (w *writer) addKind(name string, gvk schema.GroupVersionKind) {
 	}
 }
 
-// withMeta adds apiVersion, kind and metadata to a schema. like is a type that has them.
+// withMeta adds the apiVersion, kind and metadata properties to a schema, copying them from the type like.
 func (w *writer) withMeta(s object, like reflect.Type) object {
 	properties, _ := s["properties"].(object)
 	if properties == nil {

@@ -14,31 +14,31 @@ import (
 	"ksim/sim/node/kubelet"
 )
 
-// Models the protocol of exec and attach (k8s.io/kubelet pkg/cri/streaming/remotecommand, v0.36). No simulated program
-// asks for the size of its window, so messages about that are read and dropped.
+// Models the exec and attach protocol (k8s.io/kubelet pkg/cri/streaming/remotecommand, v0.36). No simulated program
+// uses its terminal size, so resize messages are read and discarded.
 
-// The channels of a command, numbered as on a WebSocket.
+// The channels of an exec or attach session, numbered as in the WebSocket protocol.
 const (
 	stdin = iota
 	stdout
 	stderr
 	outcome
 	resize
-	closeSignal = 255 // of v5: the next byte names a channel that has ended
+	closeSignal = 255 // in protocol v5, the next byte is the number of the channel being closed
 )
 
-// channelNames are the values of the header streamType in SPDY. The first three are also the names of options.
+// channelNames holds the values of the SPDY streamType header. The first three are also query option names.
 var channelNames = [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", outcome: "error", resize: "resize"}
 
-// channels carry the input and the output of a command.
+// commandChannels carries the input and output of an exec or attach session.
 type channels interface {
-	// input waits for the client's next message. It returns nil if that is not for standard input.
+	// input waits for the client's next message. It returns nil if the message is not for standard input.
 	input() (*kubelet.Input, error)
 	write(channel byte, data []byte)
 	close()
 }
 
-// command serves exec and attach.
+// serveCommand serves exec and attach.
 func (s *Stream) command(subresource string) error {
 	h, err := s.negotiate([]string{channelsV5, channelsV4}, []string{channelsV5, channelsV4})
 	if err != nil {
@@ -67,8 +67,8 @@ func (s *Stream) command(subresource string) error {
 	return s.converse(conn, to, options)
 }
 
-// converse passes input and output on until the command has ended. The client waits for the command, except while the
-// command waits for the client.
+// relay copies input and output until the command exits. The client counts as waiting for a response, except while the
+// command is waiting for input.
 func (s *Stream) converse(conn *socket, to channels, options url.Values) error {
 	inputs := 0
 	s.Call.Waits = gateway.ForAnswer
@@ -96,7 +96,7 @@ func (s *Stream) converse(conn *socket, to channels, options url.Values) error {
 				s.Call.Waits = gateway.ForNothing
 			}
 		case kubelet.Exit:
-			text, _ := json.Marshal(statusOf(message)) // it has only texts
+			text, _ := json.Marshal(statusOf(message)) // cannot fail: a Status contains only plain values
 			to.write(outcome, text)
 			to.close()
 			return nil
@@ -106,7 +106,7 @@ func (s *Stream) converse(conn *socket, to channels, options url.Values) error {
 	}
 }
 
-// statusOf returns how a command has ended, as the client reads it.
+// statusOf converts a command's exit to the Status that is sent to the client.
 func statusOf(exit kubelet.Exit) metav1.Status {
 	switch {
 	case exit.Error != "":
@@ -120,10 +120,11 @@ func statusOf(exit kubelet.Exit) metav1.Status {
 	return metav1.Status{Status: metav1.StatusSuccess}
 }
 
-// webSocketChannels are channels whose number is the first byte of each message.
+// webSocketChannels multiplexes channels over a WebSocket. The first byte of each message is the channel number.
 type webSocketChannels struct{ webSocket }
 
-// openWebSocket tells the client that the connection is ready, with an empty message on the first channel it reads.
+// openWebSocket signals that the connection is ready by sending an empty message on the first channel that the client
+// reads.
 func openWebSocket(conn *socket, options url.Values) channels {
 	w, first := &webSocketChannels{webSocket{conn: conn}}, byte(stdout)
 	for first < outcome && !options.Has(channelNames[first]) {
@@ -148,11 +149,11 @@ func (w *webSocketChannels) write(channel byte, data []byte) {
 	w.send(opBinary, append([]byte{channel}, data...))
 }
 
-// spdyChannels are channels that have a stream each.
+// spdyChannels uses one SPDY stream per channel.
 type spdyChannels struct {
 	mux     *multiplexer
 	streams [len(channelNames)]spdy.StreamId
-	early   []arrival // that came while the client was opening its streams
+	early   []arrival // frames received while the client was still opening its streams
 }
 
 // openSPDY waits until the client has opened a stream for each channel.

@@ -22,27 +22,27 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models the protocol of port-forward (k8s.io/kubelet pkg/cri/streaming/portforward, v0.36). Simulated servers answer
-// GET and HEAD of plain HTTP, and so the bytes of a connection are read as such requests. Leaves out: other methods and
-// protocols, which get an error that says so.
+// Models the port-forward protocol (k8s.io/kubelet pkg/cri/streaming/portforward, v0.36). Simulated servers handle only
+// plain HTTP GET and HEAD, so forwarded bytes are parsed as such requests. Leaves out: other methods and protocols,
+// which get an explanatory error.
 
-// forwarder has the connections that a client forwards to a pod.
+// forwarder serves the connections that a client forwards to a pod.
 type forwarder struct {
 	*Stream
-	mux         *multiplexer // nil: the client uses the channels of a WebSocket
+	mux         *multiplexer // nil if the client uses WebSocket channels instead of SPDY
 	channels    *webSocket
 	sandbox     string
-	complaints  map[string]spdy.StreamId // error streams whose data stream has not come yet, by request ID
+	complaints  map[string]spdy.StreamId // error streams whose data stream has not been opened yet, by request ID
 	connections map[spdy.StreamId]*forwarded
-	owed        int // answers of the kubelet
+	owed        int // number of outstanding requests to the kubelet
 }
 
-// forwarded is one TCP connection.
+// forwardedConn is one forwarded TCP connection.
 type forwarded struct {
 	data, complaints spdy.StreamId
 	port             int
 	received         program.Pipe
-	answer           *sim.Future[*containerd.Page] // to the last request
+	answer           *sim.Future[*containerd.Page] // the response to the most recent request
 }
 
 func (s *Stream) portForward() error {
@@ -88,7 +88,8 @@ func (s *Stream) portForward() error {
 	}
 }
 
-// read acts on the client's next frame. For each connection, the client opens a stream for errors and one for data.
+// readFrame handles the client's next SPDY frame. The client opens an error stream and a data stream for each
+// connection.
 func (f *forwarder) read() error {
 	a, err := f.mux.next()
 	if err != nil {
@@ -98,25 +99,25 @@ func (f *forwarder) read() error {
 	case a.opens.Get("Streamtype") == "error":
 		f.complaints[id] = a.stream
 	case a.opens != nil && c == nil:
-		port, _ := strconv.Atoi(a.opens.Get("Port")) // nothing listens at port 0
+		port, _ := strconv.Atoi(a.opens.Get("Port")) // an invalid port becomes 0, where nothing listens
 		f.connect(&forwarded{data: a.stream, complaints: f.complaints[id], port: port})
 		delete(f.complaints, id)
 	case c != nil:
 		_, _ = c.received.Write(a.data)
-		if a.ends { // it has a reader
+		if a.ends { // the client has closed its side of the stream
 			c.received.End()
 		}
 	}
 	return nil
 }
 
-// ports reads the ports that a client with channels names in its URL.
+// parsePorts parses the ports that a client using WebSocket channels lists in its URL.
 func (s *Stream) ports() (ports []uint16, err error) {
 	if !s.Query.Has("ports") {
-		return nil, apierrors.NewBadRequest(`query parameter "port" is required`) // the kubelet's name for it
+		return nil, apierrors.NewBadRequest(`query parameter "port" is required`) // the kubelet calls the parameter "port"
 	}
 	for text := range strings.SplitSeq(strings.Join(s.Query["ports"], ","), ",") {
-		const most = 128 // the number of a channel is one byte
+		const most = 128 // each port needs two channels, and a channel number is one byte
 		port, err := strconv.ParseUint(text, 10, 16)
 		if err != nil || port == 0 || len(ports) == most {
 			return nil, apierrors.NewBadRequest(fmt.Sprintf("ports: %q, want up to %d numbers from 1 to 65535", text, most))
@@ -126,8 +127,8 @@ func (s *Stream) ports() (ports []uint16, err error) {
 	return ports, nil
 }
 
-// openChannels makes one connection to each port. Each has a channel for data and one for errors, and both begin with
-// the port's number.
+// openChannels opens one connection to each port. Each has a data channel and an error channel, and both start with the
+// port number.
 func (f *forwarder) openChannels(ports []uint16) {
 	for i, port := range ports {
 		c := &forwarded{data: spdy.StreamId(2 * i), complaints: spdy.StreamId(2*i + 1), port: int(port)}
@@ -137,11 +138,11 @@ func (f *forwarder) openChannels(ports []uint16) {
 	}
 }
 
-// readChannel acts on the client's next message, whose first byte is its channel.
+// readChannel handles the client's next WebSocket message, whose first byte is the channel number.
 func (f *forwarder) readChannel() error {
 	message, err := f.channels.message()
 	if len(message) > 0 && f.connections[spdy.StreamId(message[0])] != nil {
-		_, _ = f.connections[spdy.StreamId(message[0])].received.Write(message[1:]) // it has a reader
+		_, _ = f.connections[spdy.StreamId(message[0])].received.Write(message[1:]) // cannot fail: the pipe has a reader
 	}
 	return err
 }
@@ -159,7 +160,7 @@ func (f *forwarder) connect(c *forwarded) {
 	f.Proc.Scope().Go("forward", func(p *sim.Proc) { f.forward(p, c) })
 }
 
-// forward serves a connection until one side ends it.
+// forward serves a connection until either side closes it.
 func (f *forwarder) forward(p *sim.Proc, c *forwarded) {
 	_, err := f.ask(p, c, "")
 	for requests, more := bufio.NewReader(c.received.Reader(p)), true; more && err == nil; {
@@ -171,13 +172,13 @@ func (f *forwarder) forward(p *sim.Proc, c *forwarded) {
 	delete(f.connections, c.data)
 	if f.mux != nil {
 		f.mux.finish(c.data, c.complaints)
-	} else if len(f.connections) == 0 { // a channel cannot be closed by itself
+	} else if len(f.connections) == 0 { // WebSocket channels cannot be closed individually
 		f.channels.close()
 		f.finish(nil)
 	}
 }
 
-// ask asks the kubelet for a page. Without a path, the kubelet only connects.
+// requestPage requests a page through the kubelet. With an empty path, the kubelet only opens the connection.
 func (f *forwarder) ask(p *sim.Proc, c *forwarded, path string) (*containerd.Page, error) {
 	f.owed++
 	f.Call.Waits, c.answer = gateway.ForAnswer, sim.NewFuture[*containerd.Page]()
@@ -187,7 +188,7 @@ func (f *forwarder) ask(p *sim.Proc, c *forwarded, path string) (*containerd.Pag
 
 var errNotHTTP = errors.New("ksim forwards only plain HTTP: TLS and other protocols are not modelled")
 
-// answer answers the next request of a connection, and reports whether more may follow.
+// serveRequest serves the next HTTP request on a connection and reports whether more may follow.
 func (f *forwarder) answer(p *sim.Proc, c *forwarded, requests *bufio.Reader) (more bool, err error) {
 	if first, err := requests.Peek(1); err != nil {
 		return false, nil
@@ -205,12 +206,12 @@ func (f *forwarder) answer(p *sim.Proc, c *forwarded, requests *bufio.Reader) (m
 			return false, err
 		}
 	}
-	request.Close = request.Close || request.ContentLength != 0 // nobody reads the body
+	request.Close = request.Close || request.ContentLength != 0 // the request body is never read, so the connection cannot be reused
 	f.write(c.data, encodePage(page, request))
 	return !request.Close, nil
 }
 
-// encodePage returns a page as a server sends it.
+// encodePage encodes a page as an HTTP response.
 func encodePage(page *containerd.Page, request *http.Request) []byte {
 	body := page.Body
 	if page.Unknown != "" {
@@ -223,6 +224,6 @@ func encodePage(page *containerd.Page, request *http.Request) []byte {
 		answer.Header.Set("Server", page.Server)
 	}
 	var text bytes.Buffer
-	_ = answer.Write(&text) // a buffer takes everything
+	_ = answer.Write(&text) // writing to a buffer cannot fail
 	return text.Bytes()
 }

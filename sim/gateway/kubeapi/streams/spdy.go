@@ -11,23 +11,23 @@ import (
 	"ksim/sim/gateway"
 )
 
-// Models a server of SPDY/3.1 as Kubernetes has it (github.com/moby/spdystream, v0.5), which has no flow control.
+// Models the SPDY/3.1 server that Kubernetes uses (github.com/moby/spdystream, v0.5), which has no flow control.
 
-// largestFrame is how much data a frame carries: the size of io.Copy's buffer.
+// maxFrameSize is the maximum number of data bytes in a frame. It is the size of io.Copy's buffer.
 const largestFrame = 32 << 10
 
-// multiplexer has many streams on one connection.
+// multiplexer carries multiple SPDY streams over one connection.
 type multiplexer struct {
 	framer *spdy.Framer
 	out    *bufio.Writer
 }
 
-// arrival is what the client has done with a stream.
+// streamEvent is a client action on a SPDY stream: opening it, sending data or closing it.
 type arrival struct {
 	stream spdy.StreamId
-	opens  gateway.Header // of a new stream; nil: it is not new
+	opens  gateway.Header // the header of a newly opened stream; nil for an existing stream
 	data   []byte
-	ends   bool // the client sends no more
+	ends   bool // the client has finished sending on this stream
 }
 
 func newMultiplexer(conn io.ReadWriter) *multiplexer {
@@ -37,7 +37,7 @@ func newMultiplexer(conn io.ReadWriter) *multiplexer {
 	return &multiplexer{framer, out}
 }
 
-// next waits for the client's next action. It accepts new streams and answers pings.
+// next waits for the client's next stream event. It accepts new streams and replies to pings.
 func (m *multiplexer) next() (arrival, error) {
 	for {
 		frame, err := m.framer.ReadFrame()
@@ -61,11 +61,11 @@ func (m *multiplexer) next() (arrival, error) {
 }
 
 func (m *multiplexer) send(frame spdy.Frame) {
-	_ = m.framer.WriteFrame(frame) // a socket takes everything, and the frames are valid
+	_ = m.framer.WriteFrame(frame) // cannot fail: socket writes always succeed, and the frames are valid
 	_ = m.out.Flush()
 }
 
-// write sends data on a stream. Stream 0 is one that the client has not opened.
+// write sends data on a stream. Data for stream 0, which stands for an unopened stream, is dropped.
 func (m *multiplexer) write(stream spdy.StreamId, data []byte) {
 	for piece := range slices.Chunk(data, largestFrame) {
 		if stream != 0 {
@@ -74,7 +74,7 @@ func (m *multiplexer) write(stream spdy.StreamId, data []byte) {
 	}
 }
 
-// finish tells the client that nothing more comes on these streams.
+// finish tells the client that no more data will be sent on the given streams.
 func (m *multiplexer) finish(streams ...spdy.StreamId) {
 	for _, stream := range streams {
 		if stream != 0 {

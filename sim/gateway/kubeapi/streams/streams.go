@@ -1,12 +1,12 @@
-// Package streams connects real clients with containers: logs, exec, attach and port-forward.
+// Package streams connects real clients to containers for logs, exec, attach and port-forward.
 //
-// It speaks WebSocket and SPDY with the client, and exchanges messages with the kubelet, through the API server.
+// It speaks WebSocket and SPDY to the client, and exchanges messages with the kubelet through the API server.
 //
-// What always holds: everything that a client gets has come from a kubelet over the simulated network, so a stream
-// stalls or breaks when a part of its way does.
+// Everything that a client receives comes from a kubelet over the simulated network, so a stream stalls or breaks when
+// any hop on its path does.
 //
-// The handler's process receives what the kubelet sends, and a second one reads the client's frames. Start reading at
-// Stream.Serve.
+// The handler's process receives the kubelet's messages, and a second process reads the client's frames. Start reading
+// at Stream.Serve.
 package streams
 
 import (
@@ -26,29 +26,29 @@ import (
 	"ksim/sim/node/kubelet"
 )
 
-// Models the subresources log, exec, attach and portforward of pods (pkg/registry/core/pod/rest, v1.36). Leaves out:
-// the option stream of logs, whose feature gate is off.
+// Models the log, exec, attach and portforward subresources of pods (pkg/registry/core/pod/rest, v1.36). Leaves out:
+// the stream option for logs, whose feature gate is disabled.
 
-// Stream is one request for a stream.
+// Stream is one streaming request from a real client.
 type Stream struct {
 	Proc  *sim.Proc
 	Call  *gateway.Call
 	Pod   string
 	Query url.Values
-	// Begin sends the header of the answer.
+	// WriteHeader sends the response header.
 	Begin func(status int, header gateway.Header)
-	// Open sends the request to the API server, with a path as api.Request has it.
+	// Open sends the request to the API server. path has the format of api.Request.Path.
 	Open func(path string, on func(message any), ended func(error)) *hardware.Exchange
 
 	kubelet  *hardware.Exchange
-	messages *sim.Queue[any] // from the kubelet; the last one is an end
+	messages *sim.Queue[any] // messages from the kubelet; the last one is an endOfStream
 }
 
-// end is the last message of a stream.
+// endOfStream is the final message of a stream.
 type end struct{ err error }
 
-// Serve answers a request for a subresource. An error before Begin is one for the client to read; after it, the answer
-// must break off.
+// Serve handles a request for a subresource. An error returned before WriteHeader is called should be sent to the
+// client; after that, the response must be aborted.
 func (s *Stream) Serve(subresource string) error {
 	defer func() {
 		if s.kubelet != nil {
@@ -64,7 +64,7 @@ func (s *Stream) Serve(subresource string) error {
 	return s.command(subresource)
 }
 
-// open asks the kubelet for the stream and returns its first message. That is nil if there is nothing to stream.
+// open requests the stream from the kubelet and returns its first message, or nil if there is nothing to stream.
 func (s *Stream) open(options url.Values) (*kubelet.Opened, error) {
 	s.messages = sim.NewQueue[any](s.Proc.Kernel())
 	s.kubelet = s.Open(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put, s.finish)
@@ -78,11 +78,12 @@ func (s *Stream) open(options url.Values) (*kubelet.Opened, error) {
 func (s *Stream) finish(err error) { s.messages.Put(end{err}) }
 
 func (s *Stream) receive() any {
-	message, _ := s.messages.Get(s.Proc, sim.Forever) // cannot fail: there is no deadline
+	message, _ := s.messages.Get(s.Proc, sim.Forever) // cannot fail: there is no timeout
 	return message
 }
 
-// switches returns those of some boolean options that are set (Convert_Slice_string_To_bool of apimachinery).
+// enabledOptions returns the named boolean query options that are true, parsed like apimachinery's
+// Convert_Slice_string_To_bool.
 func (s *Stream) switches(names ...string) url.Values {
 	options := url.Values{}
 	for _, name := range names {
@@ -105,7 +106,7 @@ func (s *Stream) log() error {
 	switch opened, err := s.open(options); {
 	case err != nil:
 		return err
-	case opened == nil: // the pod has no node yet
+	case opened == nil: // the pod has not been scheduled yet
 		s.Begin(204, gateway.Header{})
 		return nil
 	}
@@ -115,7 +116,7 @@ func (s *Stream) log() error {
 	} else {
 		feed.Begin(s.finish)
 		write = func(data []byte) { feed.Send(data, false) }
-		write(nil) // says that the log is open
+		write(nil) // an empty message signals that the log is open
 	}
 	for {
 		switch message := s.receive().(type) {
@@ -132,7 +133,7 @@ func (s *Stream) log() error {
 	}
 }
 
-// logOptions returns the options of a log for the kubelet (ValidatePodLogOptions).
+// logOptions validates the log options like ValidatePodLogOptions and returns them for the kubelet.
 func (s *Stream) logOptions() (url.Values, error) {
 	options := s.switches("follow", "previous", "timestamps")
 	var wrong field.ErrorList
@@ -172,14 +173,14 @@ func (s *Stream) logOptions() (url.Values, error) {
 	return options, nil
 }
 
-// socket is the client's connection after the upgrade.
+// socket is the client's connection after the protocol upgrade.
 type socket struct {
 	call   *gateway.Call
 	reader *sim.Proc // the process that calls Read
 	unread string
 }
 
-// Read implements io.Reader. It waits in virtual time.
+// Read implements io.Reader. It blocks in virtual time.
 func (s *socket) Read(b []byte) (int, error) {
 	for s.unread == "" {
 		var more bool

@@ -14,28 +14,28 @@ import (
 	"ksim/sim/gateway"
 )
 
-// Models the handshakes of streams (k8s.io/streaming pkg/httpstream and wsstream, v0.36). Leaves out: versions of the
-// protocol for commands before v4, base64.
+// Models the WebSocket and SPDY upgrade handshakes (k8s.io/streaming pkg/httpstream and wsstream, v0.36). Leaves out:
+// exec and attach protocol versions before v4, and the base64 subprotocols.
 
-// Subprotocols.
+// Subprotocol names used in the upgrade handshake.
 const (
 	channelsV5  = "v5.channel.k8s.io"
 	channelsV4  = "v4.channel.k8s.io"
 	plain       = "binary.k8s.io"
-	unnamed     = "" // the client offers none
+	unnamed     = "" // the client offers no subprotocol
 	forwarding  = "portforward.k8s.io"
 	tunnelled   = "SPDY/3.1+" + forwarding
 	spdyVersion = "SPDY/3.1"
 )
 
-// handshake is how a connection is going to be upgraded.
+// handshake is the negotiated result of an upgrade request.
 type handshake struct {
-	webSocket bool // else SPDY
+	webSocket bool // true for WebSocket, false for SPDY
 	protocol  string
-	header    gateway.Header // of the answer
+	header    gateway.Header // the response header
 }
 
-// negotiate chooses the first subprotocol that the client offers among those for its kind of upgrade.
+// negotiate selects the first subprotocol offered by the client that is supported for its upgrade type.
 func (s *Stream) negotiate(ofWebSocket, ofSPDY []string) (*handshake, error) {
 	asked, h := s.Call.Header, &handshake{header: gateway.Header{"Connection": {"Upgrade"}}}
 	name, supported := "X-Stream-Protocol-Version", ofSPDY
@@ -66,17 +66,19 @@ func (s *Stream) negotiate(ofWebSocket, ofSPDY []string) (*handshake, error) {
 	return h, nil
 }
 
-// upgrade ends the handshake and returns the connection. Until the client sends something, it waits for nothing.
+// upgrade completes the handshake and returns the connection. The client counts as not waiting until it sends
+// something.
 func (s *Stream) upgrade(h *handshake) *socket {
 	s.Begin(101, h.header)
 	s.Call.Waits = gateway.ForNothing
 	return &socket{call: s.Call, reader: s.Proc}
 }
 
-// keepReading starts a second process, which calls read until that fails. The stream ends then.
+// startReader starts a second process that calls read until it fails, and then ends the stream.
 func (s *Stream) keepReading(conn *socket, read func() error) { s.readUntil(conn, read, s.finish) }
 
-// readUntil is keepReading for a caller that ends the stream itself. The error is nil if the client has closed it.
+// startReaderFunc is like startReader but calls ended instead of ending the stream. The error is nil if the client
+// closed the connection.
 func (s *Stream) readUntil(conn *socket, read func() error, ended func(error)) {
 	s.Proc.Scope().Go("read frames", func(p *sim.Proc) {
 		var err error
@@ -90,14 +92,15 @@ func (s *Stream) readUntil(conn *socket, read func() error, ended func(error)) {
 	})
 }
 
-// Feed is a WebSocket on which only the server sends messages: a log, or a watch.
+// Feed is a WebSocket on which only the server sends messages, as used for logs and watches.
 type Feed struct {
 	stream    *Stream
 	handshake *handshake
-	socket    *webSocket // nil before Begin
+	socket    *webSocket // nil until Begin is called
 }
 
-// Feed checks a request for such a WebSocket. It returns nil if the client asks for no upgrade.
+// Feed negotiates a send-only WebSocket for the request. It returns nil if the client did not request a WebSocket
+// upgrade.
 func (s *Stream) Feed() (*Feed, error) {
 	if !strings.EqualFold(s.Call.Header.Get("Upgrade"), "websocket") {
 		return nil, nil
@@ -106,7 +109,8 @@ func (s *Stream) Feed() (*Feed, error) {
 	return &Feed{stream: s, handshake: h}, err
 }
 
-// Begin upgrades the connection. What the client sends from then on is dropped, and left is called when it has left.
+// Begin upgrades the connection. Later client messages are discarded, and onClose is called when the client
+// disconnects.
 func (f *Feed) Begin(left func(error)) {
 	waits := f.stream.Call.Waits
 	conn := f.stream.upgrade(f.handshake)
@@ -114,7 +118,7 @@ func (f *Feed) Begin(left func(error)) {
 	f.stream.readUntil(conn, func() error { _, err := f.socket.message(); return err }, left)
 }
 
-// Send sends one message.
+// Send sends one text or binary WebSocket message.
 func (f *Feed) Send(data []byte, text bool) {
 	var opcode byte = opBinary
 	if text {
@@ -123,7 +127,7 @@ func (f *Feed) Send(data []byte, text bool) {
 	f.socket.send(opcode, data)
 }
 
-// Close ends the WebSocket, if it has begun.
+// Close closes the WebSocket. It does nothing if f is nil or Begin has not been called.
 func (f *Feed) Close() {
 	if f != nil && f.socket != nil {
 		f.socket.close()

@@ -6,10 +6,10 @@ import (
 	"io"
 )
 
-// Models the frames of a WebSocket server (RFC 6455, section 5). Leaves out: extensions. The libraries for it need a
-// net.Conn and goroutines.
+// Models server-side WebSocket framing (RFC 6455, section 5). It is implemented here because existing libraries need a
+// net.Conn and goroutines. Leaves out: extensions.
 
-// Bits and opcodes of a frame's header.
+// Flags, opcodes and length markers of a WebSocket frame header.
 const (
 	finalFrame  = 0x80
 	maskedFrame = 0x80
@@ -22,18 +22,18 @@ const (
 	length64    = 127
 )
 
-// largestMessage is DefaultMaxPayloadBytes of golang.org/x/net/websocket, which API servers use.
+// maxMessageSize is DefaultMaxPayloadBytes from golang.org/x/net/websocket, which API servers use.
 const largestMessage = 32 << 20
 
 var errTooLarge = errors.New("websocket: frame payload size exceeds limit")
 
-// webSocket reads and writes messages. As an io.ReadWriter, it is a tunnel for bytes.
+// webSocket reads and writes WebSocket messages. It also implements io.ReadWriter, for tunneling a byte stream.
 type webSocket struct {
 	conn   io.ReadWriter
-	unread []byte // of the last message, for Read
+	unread []byte // the part of the last message that Read has not returned yet
 }
 
-// message returns the next message, and answers pings on the way. Errors: io.EOF when the client has closed.
+// readMessage returns the next message, replying to any pings. It returns io.EOF when the client closes the connection.
 func (w *webSocket) message() ([]byte, error) {
 	var whole []byte
 	for {
@@ -56,7 +56,7 @@ func (w *webSocket) message() ([]byte, error) {
 	}
 }
 
-// frame reads a frame, and returns the first byte of its header and its payload.
+// readFrame reads one frame and returns its first header byte and its payload.
 func (w *webSocket) frame() (first byte, payload []byte, err error) {
 	take := func(n uint64) []byte {
 		b := make([]byte, n)
@@ -96,10 +96,10 @@ func (w *webSocket) send(op byte, payload []byte) {
 	default:
 		frame = binary.BigEndian.AppendUint64(append(frame, length64), uint64(n))
 	}
-	_, _ = w.conn.Write(append(frame, payload...)) // a socket takes everything
+	_, _ = w.conn.Write(append(frame, payload...)) // writing to a socket cannot fail
 }
 
-// close tells the client that the connection ends normally.
+// close sends a close frame with the normal closure status.
 func (w *webSocket) close() { w.send(opClose, binary.BigEndian.AppendUint16(nil, 1000)) }
 
 // Read implements io.Reader.

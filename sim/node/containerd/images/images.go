@@ -1,6 +1,6 @@
-// Package images is the table of the images that ksim knows: their ports, pages, files and programs.
+// Package images holds the table of container images that ksim knows, with their ports, pages, files and programs.
 //
-// What always holds: the table never changes, and an image that is not in it has no entry at all.
+// The table is immutable, and an image that is not listed has no entry at all.
 //
 // Start reading at images.txt, then Find.
 package images
@@ -18,7 +18,7 @@ import (
 )
 
 // Models what well-known images contain and serve (images.txt; Docker Hub and registry.k8s.io). Leaves out: differences
-// between versions, most files, the configuration files of servers.
+// between versions, most files, and server configuration files.
 
 var (
 	//go:embed images.txt
@@ -29,18 +29,20 @@ var (
 	table = readTable()
 )
 
-// Serves is what a container offers: the table says it for well-known images, and an annotation for others.
+// Contents lists the ports, paths, files and programs that a container provides. It comes from the table for well-known
+// images, and from an annotation for others.
 type Serves struct {
 	TCP, UDP []int
-	Paths    []string // a * at the end matches the rest
+	Paths    []string // URL paths that the server answers; a trailing * matches any suffix
 	Files    []string
-	Programs []string // a name, or a full path
+	Programs []string // program names or full paths
 }
 
-// Keys are the keys that Set reads.
+// Keys lists the keys that Set accepts.
 const Keys = "ports, paths, files, programs"
 
-// Set adds the list of a key, such as ports=8080,53/udp. known is false for a key that is not one of Keys.
+// Set parses a comma-separated value and adds it to the list for key, as in ports=8080,53/udp. known is false if key is
+// not one of Keys.
 func (s *Serves) Set(key, value string) (known bool, err error) {
 	list := strings.FieldsFunc(value, func(r rune) bool { return r == ',' })
 	switch key {
@@ -80,7 +82,7 @@ func (s *Serves) addPorts(list []string) error {
 	return nil
 }
 
-// Answers reports whether a path is one of Paths.
+// ServesPath reports whether a request path matches one of Paths.
 func (s *Serves) Answers(asked string) bool {
 	return slices.ContainsFunc(s.Paths, func(p string) bool {
 		prefix, open := strings.CutSuffix(p, "*")
@@ -88,23 +90,24 @@ func (s *Serves) Answers(asked string) bool {
 	})
 }
 
-// binDirs are the directories in which a program is found by its name.
+// binDirs lists the directories that are searched for programs, as in $PATH.
 var binDirs = []string{"/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/", "/usr/local/bin/", "/usr/local/sbin/"}
 
-// InBinDir reports whether a program is named without a directory, or with one of $PATH.
+// InBinDir reports whether a program name has no directory, or a directory that is on $PATH.
 func InBinDir(program string) bool {
 	dir, _ := path.Split(program)
 	return dir == "" || slices.Contains(binDirs, dir)
 }
 
-// Lists reports whether a list of programs has one. An entry with a directory does not match in another directory.
+// ContainsProgram reports whether programs includes program. An entry with a directory does not match a program in a
+// different directory.
 func Lists(programs []string, program string) bool {
 	return slices.ContainsFunc(programs, func(p string) bool {
 		return p == "*" || p == program || p == path.Base(program) || path.Base(p) == program
 	})
 }
 
-// Entry is an image of the table; images.txt explains the fields.
+// Entry is one image in the table. Its fields are documented in images.txt.
 type Entry struct {
 	Serves
 	Name                           string
@@ -117,14 +120,14 @@ type Entry struct {
 	Sick                           time.Duration
 }
 
-// Image is an image as a container names it.
+// Image is a parsed image reference together with its table entry.
 type Image struct {
-	*Entry            // nil: ksim does not know it
-	Repository string // without registry and tag: library/nginx is nginx
+	*Entry            // nil if the image is not in the table
+	Repository string // the name without registry and tag; library/nginx becomes nginx
 	Tag        string
 }
 
-// Find looks an image up. The words of the command line choose among the servers of an image that has several.
+// Find parses an image reference and looks it up in the table. If the image has several servers, argv selects one.
 func Find(reference string, argv []string) Image {
 	name, _, _ := strings.Cut(reference, "@")
 	i := Image{Tag: "latest"}
@@ -147,7 +150,7 @@ func Find(reference string, argv []string) Image {
 	return i
 }
 
-// Layers returns the entry and those that it is built on, the entry first.
+// Layers returns the image's entry followed by the entries of its base images.
 func (i Image) Layers() (layers []*Entry) {
 	for e := i.Entry; e != nil; e = e.From {
 		layers = append(layers, e)
@@ -158,12 +161,13 @@ func (i Image) Layers() (layers []*Entry) {
 	return layers
 }
 
-// BusyBox reports whether the image's utilities are those of BusyBox.
+// UsesBusyBox reports whether the image's utilities come from BusyBox.
 func (i Image) BusyBox() bool {
 	return slices.Contains(i.Layers(), table["busybox"]) || i.Entry == nil && strings.Contains(i.Tag, "alpine")
 }
 
-// Has reports whether a known image has a program; utility says that it is one of the userland's.
+// HasProgram reports whether a known image contains a program. utility is true if the program is one of the basic shell
+// utilities.
 func (i Image) Has(program string, utility bool) bool {
 	return slices.ContainsFunc(i.Layers(), func(e *Entry) bool {
 		return Lists(e.Programs, program) || Lists(e.Servers, program) ||
@@ -171,7 +175,7 @@ func (i Image) Has(program string, utility bool) bool {
 	})
 }
 
-// FileText returns the text of one of the image's files, "" if ksim only knows that the file exists.
+// FileText returns the content of one of the image's files, or "" if ksim knows only that the file exists.
 func (i Image) FileText(file string) string {
 	for _, e := range i.Layers() {
 		if text := Text(file + " " + e.Name); text != "" {
@@ -181,7 +185,7 @@ func (i Image) FileText(file string) string {
 	return Text(file)
 }
 
-// Text returns a text of texts.txt, "" if there is none of that name.
+// Text returns the named section of texts.txt, or "" if there is none.
 func Text(name string) string {
 	_, text, _ := strings.Cut(textsFile, "\n-- "+name+" --\n")
 	if end := strings.Index(text, "\n-- "); end >= 0 {
@@ -211,7 +215,7 @@ func readTable() map[string]*Entry {
 	return all
 }
 
-// set reads one word of the table, and reports whether it is valid.
+// set applies one key=value setting from the table, and reports whether it is valid.
 func (e *Entry) set(all map[string]*Entry, key, value string) bool {
 	var err error
 	list := strings.Split(value, ",")

@@ -7,7 +7,7 @@ import (
 )
 
 func TestImagesAreKnownByTheirRepository(t *testing.T) {
-	for reference, want := range map[string]string{ // any order: each is a case
+	for reference, want := range map[string]string{ // any order: each test case is independent
 		"nginx": "nginx", "docker.io/library/nginx:1.29@sha256:aa": "nginx", "mirror.local:5000/nginx": "nginx",
 		"public.ecr.aws/docker/library/redis:8": "redis", "registry.k8s.io/coredns/coredns:v1.12.0": "*/coredns",
 		"bitnami/nginx": "", "quay.io/somebody/etcd:v3": "", "shop:1.4": "",
@@ -45,9 +45,9 @@ func TestProgramsOfImages(t *testing.T) {
 }
 
 func TestEveryPageOfTheTableHasAText(t *testing.T) {
-	for name, e := range table { // any order: each is a case
+	for name, e := range table { // any order: each table entry is checked independently
 		for _, page := range []string{e.Page, e.Missing} {
-			if page != "" && page != "netexec" { // that one is computed
+			if page != "" && page != "netexec" { // the netexec page is generated in code
 				assert.NotEmpty(t, Text(page), "%s of %s", page, name)
 			}
 		}

@@ -10,7 +10,8 @@ import (
 	"ksim/sim/node/kubelet/configfile/v1beta1"
 )
 
-// Decode reads a text into file. Fields that nobody knows are no error: the kubelet reads on without them and logs it.
+// Decode parses YAML text into file. Unknown fields are not fatal: they are reported in strictErr, which the kubelet
+// logs before it continues.
 func Decode(text []byte, file *v1beta1.KubeletConfiguration) (unknown, err error) {
 	data, err := yaml.YAMLToJSON(text)
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package configfile reads the kubelet's configuration file as the kubelet does.
+// Package configfile parses the kubelet's configuration file the way the real kubelet does.
 //
-// It leaves out defaults, and checks of what has no effect in ksim.
+// It leaves out defaulting, and validation of settings that have no effect in ksim.
 //
-// It knows of no machine: it gets a text. Start reading at Decode.
+// The package works on text and does not depend on a simulated machine. Start reading at Decode.
 package configfile

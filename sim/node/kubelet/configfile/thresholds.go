@@ -13,10 +13,11 @@ import (
 	"ksim/sim/node/kubelet/configfile/v1beta1"
 )
 
-// Models how the kubelet reads the thresholds of eviction (ParseThresholdConfig, pkg/kubelet/eviction/helpers.go,
-// v1.36). Leaves out: their effect, and those that flags give.
+// Models how the kubelet parses eviction thresholds (ParseThresholdConfig, pkg/kubelet/eviction/helpers.go, v1.36).
+// Leaves out: the effect of the thresholds, and thresholds given as flags.
 
-// CheckThresholds finds what the kubelet cannot read; of several errors it is that of the first signal.
+// CheckThresholds validates the eviction settings in a configuration. If several signals are invalid, it returns the
+// error for the first one in sorted order.
 func CheckThresholds(file *v1beta1.KubeletConfiguration) error {
 	if err := eachSignal(file.EvictionHard, checkThreshold); err != nil {
 		return err

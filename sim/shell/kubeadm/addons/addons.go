@@ -11,18 +11,19 @@ import (
 	"ksim/sim/api"
 )
 
-// Config is what kubeadm's configuration says of a cluster, as far as the add-ons depend on it.
+// Config holds the parts of kubeadm's configuration that the add-ons depend on.
 type Config struct {
-	Kubeadm       *api.Release // whose manifests they are
-	Kubernetes    *api.Release // of kube-proxy's image
-	Registry      string       // k8s.gcr.io; "": RegistryOf kubeadm
-	Endpoint      string       // https://lb-1:6443, where kube-proxy finds the API
-	PodSubnet     string       // 10.244.0.0/16; "": not known
-	ServiceSubnet string       // 10.96.0.0/12
-	DNSDomain     string       // cluster.local
+	Kubeadm       *api.Release // the kubeadm release, which determines the manifests
+	Kubernetes    *api.Release // the cluster's release, which determines the kube-proxy image
+	Registry      string       // the image registry, such as k8s.gcr.io; defaults to RegistryOf(Kubeadm)
+	Endpoint      string       // the API server URL for kube-proxy, such as https://lb-1:6443
+	PodSubnet     string       // the pod CIDR, such as 10.244.0.0/16; "" if unknown
+	ServiceSubnet string       // the Service CIDR, such as 10.96.0.0/12
+	DNSDomain     string       // the cluster domain, such as cluster.local
 }
 
-// RegistryOf returns where a release's images come from (cmd/kubeadm/app/apis/kubeadm/*/defaults.go, v1.24 and v1.25).
+// RegistryOf returns the default image registry of a release (cmd/kubeadm/app/apis/kubeadm/*/defaults.go, v1.24 and
+// v1.25).
 func RegistryOf(r *api.Release) string {
 	if r.Minor < 25 {
 		return "k8s.gcr.io"
@@ -45,10 +46,10 @@ func (c *Config) registry() string {
 	return RegistryOf(c.Kubeadm)
 }
 
-// dnsIndex is which address of the Services' range the DNS has (constants.go GetDNSIP).
+// dnsIndex is the offset of the DNS Service's address within the Service CIDR (GetDNSIP in constants.go).
 const dnsIndex = 10
 
-// DNSAddress returns the cluster IP of the DNS. Error: the range is none.
+// DNSAddress returns the cluster IP of the DNS Service. It returns an error if ServiceSubnet is not a valid CIDR.
 func (c *Config) DNSAddress() (string, error) {
 	prefix, err := netip.ParsePrefix(c.ServiceSubnet)
 	if err != nil {
@@ -62,25 +63,25 @@ func (c *Config) DNSAddress() (string, error) {
 	return address.String(), nil
 }
 
-// Installer applies add-ons to the cluster behind a client.
+// Installer applies add-ons to a cluster through an API client.
 type Installer struct {
 	Config
 	Proc    *sim.Proc
 	Client  api.Client
-	Upgrade bool // what is configured in the cluster is kept
-	// Printf writes to standard output, Warnf a warning as klog does.
+	Upgrade bool // preserve the configuration that exists in the cluster
+	// Printf writes to standard output, and Warnf logs a warning in klog format.
 	Printf, Warnf func(format string, args ...any)
 }
 
-// How long a write is tried again, and how often, from v1.30 on (cmd/kubeadm/app/util/apiclient/idempotency.go); older
-// releases try once.
+// Timeout and interval for retrying writes since v1.30 (cmd/kubeadm/app/util/apiclient/idempotency.go). Older releases
+// try only once.
 const (
 	writeWithin = time.Minute
 	writeEvery  = 500 * time.Millisecond
-	writeAgain  = 30 // minor
+	writeAgain  = 30 // the first minor release that retries writes
 )
 
-// write creates an object or replaces it (apiclient.CreateOrUpdate).
+// createOrUpdate creates an object or replaces the existing one (apiclient.CreateOrUpdate).
 func write[T api.Object](i *Installer, object T) error {
 	deadline := i.Proc.Now()
 	if i.Kubeadm.Minor >= writeAgain {
@@ -103,7 +104,7 @@ func write[T api.Object](i *Installer, object T) error {
 	}
 }
 
-// meta names an object of kube-system.
+// systemObjectMeta returns the metadata of an object in kube-system. labels alternates between keys and values.
 func meta(name string, labels ...string) metav1.ObjectMeta {
 	m := metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem}
 	for n := 0; n+1 < len(labels); n += 2 {
@@ -112,7 +113,7 @@ func meta(name string, labels ...string) metav1.ObjectMeta {
 	return m
 }
 
-// osLabel is the label of a node's operating system that a release's manifests select, "" if they select none.
+// osNodeSelector returns the operating system node selector of a release's manifests, or nil for releases before from.
 func osLabel(minor, from int) map[string]string {
 	switch {
 	case minor >= 18:

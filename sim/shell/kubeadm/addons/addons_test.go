@@ -11,8 +11,8 @@ import (
 	"ksim/sim/api"
 )
 
-// CoreDNS's own library for migrations knows what releases of kubeadm have written; all but v1.14's, and those from
-// v1.32 on, whose cache has options: they are migrated as if somebody had changed them.
+// CoreDNS's migration library recognizes the default Corefile of each kubeadm release. The exceptions are v1.14 and,
+// because of their cache options, v1.32 and later: those are migrated as if the user had modified them.
 func TestCorefilesAreThoseOfTheirReleases(t *testing.T) {
 	for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
 		known := minor != 14 && minor < 32
@@ -26,7 +26,7 @@ func configOf(minor int) *Config {
 }
 
 func TestImagesAreThoseOfTheirReleases(t *testing.T) {
-	for minor, want := range map[int][2]string{ // any order: each for itself
+	for minor, want := range map[int][2]string{ // any order: the test cases are independent
 		11: {"k8s.gcr.io/coredns:1.1.3", "k8s.gcr.io/kube-proxy-amd64:v1.11.0"},
 		13: {"k8s.gcr.io/coredns:1.2.6", "k8s.gcr.io/kube-proxy:v1.13.0"},
 		24: {"k8s.gcr.io/coredns/coredns:v1.8.6", "k8s.gcr.io/kube-proxy:v1.24.0"},
@@ -49,7 +49,7 @@ func TestDNSHasTheTenthAddress(t *testing.T) {
 func TestConfigurationOfKubeProxyIsYAML(t *testing.T) {
 	c := configOf(36)
 	c.PodSubnet, c.Endpoint = "10.244.0.0/16", "https://lb-1:6443"
-	for key, text := range c.proxyConfigMap().Data { // any order: each for itself
+	for key, text := range c.proxyConfigMap().Data { // any order: each entry is checked independently
 		var parsed map[string]any
 		require.NoError(t, yaml.Unmarshal([]byte(text), &parsed), key)
 		if key == configKey {

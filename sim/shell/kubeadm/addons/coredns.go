@@ -16,15 +16,15 @@ import (
 )
 
 // Models the manifests of CoreDNS that kubeadm writes (cmd/kubeadm/app/phases/addons/dns/manifests.go, v1.11 to v1.37).
-// Leaves out: kube-dns, which kubeadm could install in its place up to v1.20, patches.
+// Leaves out: kube-dns, which kubeadm could install instead up to v1.20, and patches.
 
 const (
 	coreDNS  = "coredns"
-	dnsLabel = "kube-dns" // of k8s-app, and the name of the Service: as CoreDNS's predecessor
+	dnsLabel = "kube-dns" // the k8s-app label and the Service name, inherited from CoreDNS's predecessor
 	corefile = "Corefile"
 )
 
-// Corefile returns the configuration of CoreDNS that a release of kubeadm writes.
+// Corefile returns the CoreDNS configuration that the given kubeadm minor release writes.
 func Corefile(minor int, domain string) string {
 	var lines []string
 	add := func(when bool, more ...string) {
@@ -53,7 +53,7 @@ func Corefile(minor int, domain string) string {
 	return strings.Join(lines, "\n")
 }
 
-// dnsRole is what CoreDNS may read.
+// dnsRole returns the ClusterRole of CoreDNS.
 func dnsRole(minor int) *rbacv1.ClusterRole {
 	read := []string{"list", "watch"}
 	role := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "system:coredns"}, Rules: []rbacv1.PolicyRule{
@@ -69,7 +69,7 @@ func dnsRole(minor int) *rbacv1.ClusterRole {
 	return role
 }
 
-// account is a ServiceAccount as the subject of a binding.
+// serviceAccountSubjects returns the RBAC subject list for a ServiceAccount in kube-system.
 func account(name string) []rbacv1.Subject {
 	return []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Name: name, Namespace: metav1.NamespaceSystem}}
 }
@@ -79,7 +79,7 @@ func bindCluster(name, role, to string) *rbacv1.ClusterRoleBinding {
 		RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: role}}
 }
 
-// dnsService is the Service whose address every pod has in its resolv.conf.
+// dnsService returns the DNS Service, whose address every pod has in its resolv.conf.
 func dnsService(minor int, address string) *corev1.Service {
 	name := "KubeDNS"
 	if minor >= 21 {
@@ -118,7 +118,7 @@ func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
 	if minor >= 14 {
 		d.Spec.Template.Spec.PriorityClassName = "system-cluster-critical"
 	}
-	if minor >= 17 { // lameduck of its configuration: it answers on after SIGTERM
+	if minor >= 17 { // the Corefile's lameduck setting keeps CoreDNS serving for 5s after SIGTERM
 		d.Spec.Template.Annotations = map[string]string{containerd.AnnotationPrefix + coreDNS: "stops=5s"}
 	}
 	if minor >= 25 {
@@ -127,7 +127,7 @@ func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
 	return d
 }
 
-// apart keeps pods with a label on different nodes where that is possible.
+// preferredAntiAffinity returns an affinity that prefers to spread pods with the given label across nodes.
 func apart(key, value string) *corev1.Affinity {
 	return &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 		PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 100,
@@ -147,7 +147,7 @@ func dnsTolerations(minor int) []corev1.Toleration {
 	return list
 }
 
-// Ports of CoreDNS's plugins health and ready.
+// Ports of CoreDNS's health and ready plugins.
 const (
 	healthPort = 8080
 	readyPort  = 8181

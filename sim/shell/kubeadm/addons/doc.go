@@ -1,8 +1,8 @@
-// Package addons installs and upgrades what kubeadm runs in a cluster beside the control plane: CoreDNS and kube-proxy.
+// Package addons installs and upgrades kubeadm's add-ons, CoreDNS and kube-proxy.
 //
-// Their objects are written through the API and nothing else: controllers, scheduler and kubelets do the rest, as with
-// any workload. What always holds: manifests are those of kubeadm's own release, the tag of kube-proxy's image is the
-// cluster's; what a user has configured outlives an upgrade.
+// It only writes their objects through the API; controllers, the scheduler and kubelets do the rest, as for any
+// workload. The manifests follow kubeadm's own release, while the kube-proxy image tag follows the cluster's. User
+// configuration is preserved across upgrades.
 //
 // Start reading at Installer.
 package addons

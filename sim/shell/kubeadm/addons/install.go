@@ -18,17 +18,17 @@ import (
 	"ksim/sim/api"
 )
 
-// Models how kubeadm installs CoreDNS and upgrades it, its configuration included (cmd/kubeadm/app/phases/addons/dns,
-// phases/upgrade/preflight.go, v1.11 to v1.37; the migration itself is its own library). Leaves out: the different
-// order of steps in releases v1.16 to v1.20.
+// Models how kubeadm installs and upgrades CoreDNS, including its configuration (cmd/kubeadm/app/phases/addons/dns,
+// phases/upgrade/preflight.go, v1.11 to v1.37; the migration uses the real library). Leaves out: the different order of
+// steps in releases v1.16 to v1.20.
 
-// dnsReplicas is how many there are when nobody has scaled them.
+// dnsReplicas is the default number of CoreDNS replicas.
 const dnsReplicas = 2
 
-// migrates is the first minor that migrates a Corefile; older ones keep it as it is.
+// corefileMigrationSince is the first minor release that migrates the Corefile. Older ones leave it unchanged.
 const migrates = 16
 
-// Deployed returns the Deployment of the DNS, nil if there is none.
+// DeployedDNSDeployment returns the cluster's DNS Deployment, or nil if there is none.
 func (i *Installer) Deployed() (*appsv1.Deployment, error) {
 	list, _, err := api.ListObjects[*appsv1.Deployment](i.Proc, i.Client, metav1.NamespaceSystem,
 		api.ListOptions{LabelSelector: labels.SelectorFromSet(labels.Set{"k8s-app": dnsLabel})})
@@ -43,7 +43,7 @@ func (i *Installer) Deployed() (*appsv1.Deployment, error) {
 	return list[0], nil
 }
 
-// DeployedDNS returns the tag of the DNS that is deployed, "" if there is none.
+// DeployedDNSVersion returns the image tag of the DNS Deployment, or "" if there is none.
 func (i *Installer) DeployedDNS() (tag string, err error) {
 	d, err := i.Deployed()
 	if d == nil {
@@ -53,7 +53,7 @@ func (i *Installer) DeployedDNS() (tag string, err error) {
 	return image[strings.LastIndex(image, ":")+1:], nil
 }
 
-// installed returns the Corefile and the version that are there, "" for what is not (GetCoreDNSInfo).
+// coreDNSInfo returns the installed Corefile and CoreDNS version, each "" if absent (GetCoreDNSInfo).
 func (i *Installer) installed() (config, version string, err error) {
 	cm, err := api.GetObject[*corev1.ConfigMap](i.Proc, i.Client, metav1.NamespaceSystem, coreDNS)
 	switch {
@@ -70,8 +70,8 @@ func (i *Installer) installed() (config, version string, err error) {
 
 func (i *Installer) targetDNS() string { return strings.TrimLeft(i.Kubeadm.CoreDNS, "v") }
 
-// CheckMigration is what the pre-flight checks of an upgrade say of a Corefile that is there: the errors of the checks
-// CoreDNSUnsupportedPlugins and CoreDNSMigration.
+// CheckMigration runs the upgrade preflight checks CoreDNSUnsupportedPlugins and CoreDNSMigration on the installed
+// Corefile and returns their errors.
 func (i *Installer) CheckMigration() (unsupported, migrate error) {
 	if i.Kubeadm.Minor < migrates {
 		return nil, nil
@@ -99,7 +99,7 @@ func (i *Installer) CheckMigration() (unsupported, migrate error) {
 	return unsupported, migrate
 }
 
-// DNS installs CoreDNS, or brings it to the version of this kubeadm (EnsureDNSAddon).
+// EnsureDNS installs CoreDNS or upgrades it to the version of this kubeadm release (EnsureDNSAddon).
 func (i *Installer) DNS() error {
 	address, err := i.DNSAddress()
 	if err != nil {
@@ -137,8 +137,8 @@ func (i *Installer) DNS() error {
 	return nil
 }
 
-// dnsConfig writes the Corefile, unless the one that is there was changed by somebody: then it is migrated. keep: that
-// was not possible, so CoreDNS stays at its version.
+// ensureCorefile writes the default Corefile, or migrates one that the user has modified. keep is true if the migration
+// failed, in which case CoreDNS must stay at its current version.
 func (i *Installer) dnsConfig() (keep bool, err error) {
 	config, version, err := i.installed()
 	if err != nil {
@@ -166,7 +166,7 @@ func (i *Installer) dnsConfig() (keep bool, err error) {
 	return false, i.useBackup()
 }
 
-// mustMigrate reports whether something in a Corefile is gone in the new version, or new by default
+// mustMigrate reports whether the new CoreDNS version removes something that the Corefile uses, or adds a new default
 // (isCoreDNSConfigMapMigrationRequired).
 func (i *Installer) mustMigrate(config, version string) (bool, error) {
 	if i.Kubeadm.Minor < migrates || version == "" {
@@ -181,7 +181,8 @@ func (i *Installer) mustMigrate(config, version string) (bool, error) {
 	}), nil
 }
 
-// useBackup has the old pods read the old Corefile until the new ones are there (setCorefile).
+// useBackup points the Deployment at the backup Corefile, so that the old pods keep working until they are replaced
+// (setCorefile).
 func (i *Installer) useBackup() error {
 	patch := `{"spec":{"template":{"spec":{"volumes":[{"name": "config-volume", "configMap":{"name": "coredns", ` +
 		`"items":[{"key": "` + corefile + `-backup", "path": "Corefile"}]}}]}}}}`
@@ -193,7 +194,7 @@ func (i *Installer) useBackup() error {
 	return nil
 }
 
-// dnsService creates the Service, or replaces the one that has its address (createDNSService).
+// ensureDNSService creates the DNS Service, or updates the existing one (createDNSService).
 func (i *Installer) dnsService(address string) error {
 	service := dnsService(i.Kubeadm.Minor, address)
 	_, err := api.CreateObject(i.Proc, i.Client, service.DeepCopy())

@@ -14,18 +14,19 @@ import (
 )
 
 // Models the manifests of kube-proxy that kubeadm writes (cmd/kubeadm/app/phases/addons/proxy, componentconfigs, v1.11
-// to v1.37). Leaves out: the fields of the configuration that came or went with a release: all have those of v1.36.
+// to v1.37). Leaves out: configuration fields that were added or removed between releases; every release uses those of
+// v1.36.
 
 const (
 	kubeProxy     = "kube-proxy"
 	proxyDir      = "/var/lib/kube-proxy"
 	configKey     = "config.conf"
 	kubeconfigKey = "kubeconfig.conf"
-	// hashKey marks a configuration that nobody has changed since kubeadm wrote it.
+	// hashKey is the annotation whose checksum shows that a configuration is unmodified since kubeadm wrote it.
 	hashKey = "kubeadm.kubernetes.io/component-config.hash"
 )
 
-// proxyConfig is a KubeProxyConfiguration as kubeadm writes it: what it leaves open is left to kube-proxy's defaults.
+// proxyConfig is the KubeProxyConfiguration that kubeadm writes. Empty fields take kube-proxy's defaults.
 const proxyConfig = `apiVersion: kubeproxy.config.k8s.io/v1alpha1
 bindAddress: 0.0.0.0
 bindAddressHardFail: false
@@ -95,7 +96,7 @@ winkernel:
   sourceVip: ""
 `
 
-// proxyKubeconfig is how kube-proxy finds the API: as its ServiceAccount.
+// proxyKubeconfig is kube-proxy's kubeconfig, which authenticates with its ServiceAccount token.
 const proxyKubeconfig = `apiVersion: v1
 kind: Config
 clusters:
@@ -128,7 +129,7 @@ func (c *Config) proxyConfigMap() *corev1.ConfigMap {
 	return cm
 }
 
-// checksum is what tells whether somebody has changed a configuration (componentconfigs/checksums.go).
+// checksum returns the hash that is used to detect user changes to a configuration (componentconfigs/checksums.go).
 func checksum(cm *corev1.ConfigMap) string {
 	return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(cm.Data[configKey]+cm.Data[kubeconfigKey])))
 }
@@ -179,7 +180,8 @@ func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
 	return set
 }
 
-// proxyTolerations let kube-proxy onto every node; up to v1.11 onto those that are new and masters.
+// proxyTolerations returns tolerations that allow kube-proxy on every node. Up to v1.11, only the CriticalAddonsOnly
+// and master taints are tolerated.
 func proxyTolerations(minor int) (list []corev1.Toleration) {
 	if minor < 22 {
 		list = append(list, corev1.Toleration{Key: "CriticalAddonsOnly", Operator: corev1.TolerationOpExists})
@@ -190,7 +192,7 @@ func proxyTolerations(minor int) (list []corev1.Toleration) {
 	return append(list, corev1.Toleration{Operator: corev1.TolerationOpExists})
 }
 
-// proxyRole lets machines that join read kube-proxy's configuration.
+// proxyRole returns the Role and RoleBinding that let joining nodes read kube-proxy's configuration.
 func proxyRole() (*rbacv1.Role, *rbacv1.RoleBinding) {
 	role := &rbacv1.Role{ObjectMeta: meta(kubeProxy), Rules: []rbacv1.PolicyRule{{Verbs: []string{"get"},
 		APIGroups: []string{""}, Resources: []string{"configmaps"}, ResourceNames: []string{kubeProxy}}}}
@@ -200,13 +202,13 @@ func proxyRole() (*rbacv1.Role, *rbacv1.RoleBinding) {
 			Name: "system:bootstrappers:kubeadm:default-node-token"}}}
 }
 
-// Proxy installs kube-proxy, or brings it to the configured release (EnsureProxyAddon).
+// EnsureProxy installs kube-proxy or upgrades it to the configured release (EnsureProxyAddon).
 func (i *Installer) Proxy() error {
 	config := i.proxyConfigMap()
 	if i.Upgrade {
 		if now, err := api.GetObject[*corev1.ConfigMap](i.Proc, i.Client, metav1.NamespaceSystem, kubeProxy); err == nil &&
 			now.Data[configKey] != "" && now.Annotations[hashKey] != checksum(now) {
-			config.Data[configKey] = now.Data[configKey] // somebody's own
+			config.Data[configKey] = now.Data[configKey] // preserve the user's modified configuration
 			config.Annotations = nil
 		}
 	}

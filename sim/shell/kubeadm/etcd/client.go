@@ -12,10 +12,10 @@ import (
 	"ksim/sim/raft"
 )
 
-// Models kubeadm's client of etcd (cmd/kubeadm/app/util/etcd/etcd.go, v1.13 to v1.36): how long each release goes on
-// asking, learners. Leaves out: external etcd, the warnings that its library logs.
+// Models kubeadm's client of etcd (cmd/kubeadm/app/util/etcd/etcd.go, v1.13 to v1.36): each release's retry behavior,
+// and learners. Leaves out: external etcd, and the warnings that the client library logs.
 
-// within returns the time of one attempt to connect, and of one request (etcdTimeout).
+// timeouts returns the dial timeout and the request timeout for a request (etcdTimeout).
 func (c *Client) within(request any) (dial, call time.Duration) {
 	_, status := request.(*raft.StatusRequest)
 	switch {
@@ -27,22 +27,23 @@ func (c *Client) within(request any) (dial, call time.Duration) {
 	return 20 * time.Second, 10 * time.Second
 }
 
-// Client asks the members of an etcd cluster. Each request goes over a connection of its own.
+// Client sends requests to the members of an etcd cluster, using a new connection for each request.
 type Client struct {
-	Endpoints []string // client URLs of the members that are asked
+	Endpoints []string // the client URLs of the members to contact
 
 	process     *hardware.Process
 	proc        *sim.Proc
-	release     *api.Release // of kubeadm
+	release     *api.Release // kubeadm's release
 	credentials raft.Credentials
 }
 
-// New returns a client that shows the certificate for health checks that lies on the machine. Errors: its files.
+// New returns a client that authenticates with the machine's etcd health check certificate. It returns an error if the
+// certificate files are missing or invalid.
 func New(p *hardware.Process, proc *sim.Proc, release *api.Release, endpoints []string) (*Client, error) {
 	const dir = "/etc/kubernetes/pki/etcd/"
 	c := &Client{Endpoints: endpoints, process: p, proc: proc, release: release}
 	c.credentials.TLS = true
-	for path, set := range map[string]func(hardware.Certificate){ // any order: each its own field
+	for path, set := range map[string]func(hardware.Certificate){ // any order: each iteration sets a different field
 		dir + "ca.crt":                 func(found hardware.Certificate) { c.credentials.CA = found.Subject },
 		dir + "healthcheck-client.crt": func(found hardware.Certificate) { c.credentials.SignedBy = found.Issuer },
 	} {
@@ -59,16 +60,16 @@ func New(p *hardware.Process, proc *sim.Proc, release *api.Release, endpoints []
 	return c, nil
 }
 
-// Releases that changed how long kubeadm goes on asking.
+// The minor releases in which kubeadm's retry behavior changed.
 const (
-	retrying = 17 // up to v1.16 each request is sent once
-	polling  = 30 // from v1.30 on it is sent each 500 ms for two minutes
+	retrying = 17 // before v1.17, requests are not retried
+	polling  = 30 // since v1.30, requests are retried every 500ms for two minutes
 )
 
-// retry sends a request until it succeeds or the release gives up. It returns the last error.
+// retry calls attempt until it succeeds or this release's retry limit is reached. It returns the last error.
 func (c *Client) retry(ask func() error) error {
 	began := c.proc.Now()
-	wait, steps := 100*time.Millisecond, 18 // etcdBackoff: about 200 s
+	wait, steps := 100*time.Millisecond, 18 // kubeadm's etcdBackoff, about 200s in total
 	for n := 1; ; n++ {
 		err := ask()
 		switch {
@@ -77,7 +78,7 @@ func (c *Client) retry(ask func() error) error {
 		case c.release.Minor < retrying, c.release.Minor < polling && n == steps:
 			return err
 		case c.release.Minor >= polling:
-			const within, every = 2 * time.Minute, 500 * time.Millisecond // Timeouts.EtcdAPICall, EtcdAPICallRetryInterval
+			const within, every = 2 * time.Minute, 500 * time.Millisecond // kubeadm's Timeouts.EtcdAPICall and EtcdAPICallRetryInterval
 			if c.proc.Now().Sub(began) >= within {
 				return err
 			}
@@ -89,7 +90,7 @@ func (c *Client) retry(ask func() error) error {
 	}
 }
 
-// ask sends one request to the members of a list, over a new connection.
+// send sends one request to the given endpoints over a new connection.
 func (c *Client) ask(endpoints []string, request any) (any, error) {
 	dial, within := c.within(request)
 	client := raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, Credentials: &c.credentials})
@@ -100,7 +101,7 @@ func (c *Client) ask(endpoints []string, request any) (any, error) {
 	return client.Do(c.proc, request, within)
 }
 
-// Sync takes as endpoints the URLs of all members that etcd lists, without learners and those that never started.
+// Sync replaces Endpoints with the client URLs of all members, except learners and members that have never started.
 func (c *Client) Sync() error {
 	members, err := c.Members()
 	if err != nil {
@@ -115,12 +116,12 @@ func (c *Client) Sync() error {
 	return nil
 }
 
-// listing asks for the members; the list is linearizable since kubeadm has the client of etcd v3.5.
+// memberListRequest returns a member list request. It is linearizable in the releases that use the etcd v3.5 client.
 func (c *Client) listing() *raft.MemberListRequest {
 	return &raft.MemberListRequest{Linearizable: c.release.Minor >= 22}
 }
 
-// Members lists the members.
+// Members returns the members of the cluster.
 func (c *Client) Members() (members []raft.Member, err error) {
 	err = c.retry(func() error {
 		answer, err := c.ask(c.Endpoints, c.listing())
@@ -132,7 +133,8 @@ func (c *Client) Members() (members []raft.Member, err error) {
 	return members, err
 }
 
-// CheckHealth asks each member for its status. It returns why one does not answer, be its machine gone for good.
+// CheckHealth requests the status of each member. It returns an error if any member does not respond, even one whose
+// machine is permanently gone.
 func (c *Client) CheckHealth() error {
 	for _, endpoint := range c.Endpoints {
 		if err := c.retry(func() error {
@@ -148,7 +150,7 @@ func (c *Client) CheckHealth() error {
 	return nil
 }
 
-// WaitAvailable checks the members' health several times.
+// WaitAvailable runs CheckHealth up to the given number of times, until it succeeds.
 func (c *Client) WaitAvailable(times int, every time.Duration) error {
 	for n := range times {
 		if n > 0 {
@@ -161,8 +163,8 @@ func (c *Client) WaitAvailable(times int, every time.Duration) error {
 	return fmt.Errorf("timeout waiting for etcd cluster to be available")
 }
 
-// Add announces a member by its peer URL, as a learner where so asked, and returns all members with the new one's name.
-// A member that is already there is none too many.
+// Add adds a member with the given peer URL, optionally as a learner. It returns all members, with the new one's name
+// filled in. It is not an error if the member already exists.
 func (c *Client) Add(name, peerURL string, learner bool) (members []raft.Member, err error) {
 	err = c.retry(func() error {
 		answer, err := c.ask(c.Endpoints, &raft.MemberAddRequest{PeerURLs: []string{peerURL}, IsLearner: learner})
@@ -181,14 +183,14 @@ func (c *Client) Add(name, peerURL string, learner bool) (members []raft.Member,
 		switch m := &members[i]; {
 		case m.PeerURLs[0] == peerURL:
 			m.Name = name
-		case m.Name == "": // another one joins at the same time
+		case m.Name == "": // another member is joining concurrently
 			m.Name = strconv.FormatUint(m.ID, 16)
 		}
 	}
 	return members, err
 }
 
-// Promote makes a learner a voting member as soon as etcd allows it.
+// Promote promotes a learner to a voting member, retrying until etcd allows it.
 func (c *Client) Promote(peerURL string) error {
 	members, err := c.Members()
 	if err != nil {
@@ -213,7 +215,7 @@ func (c *Client) Promote(peerURL string) error {
 	})
 }
 
-// waitsForLearner is the first minor that promotes a learner only after it has started.
+// waitsForLearnerSince is the first minor release that waits for a learner to start before promoting it.
 const waitsForLearner = 36
 
 func (c *Client) started(id uint64) error {
@@ -229,7 +231,7 @@ func (c *Client) started(id uint64) error {
 	return fmt.Errorf("the etcd member %x is not started", id)
 }
 
-// Remove takes a member out of the cluster. One that is gone already is no error.
+// Remove removes a member from the cluster. It is not an error if the member is already gone.
 func (c *Client) Remove(id uint64) error {
 	return c.retry(func() error {
 		_, err := c.ask(c.Endpoints, &raft.MemberRemoveRequest{ID: id})

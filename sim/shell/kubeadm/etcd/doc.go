@@ -1,8 +1,7 @@
-// Package etcd is kubeadm's client of a stacked etcd: it finds the members, asks each for its health, and adds,
-// promotes and removes members.
+// Package etcd is kubeadm's client for a stacked etcd cluster. It discovers members, checks their health, and adds,
+// promotes and removes them.
 //
-// What always holds: a member counts as healthy only if it answers by itself, and the cluster only if all its members
-// do.
+// A member is healthy only if it responds itself, and the cluster is healthy only if all its members are.
 //
 // Start reading at Client.
 package etcd

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// containers writes those of a pod, or of a template, which has no statuses: pod is nil.
+// containers writes the containers of a pod with their statuses, or those of a template if pod is nil.
 func (p *page) containers(title string, list []corev1.Container, pod *corev1.Pod) {
 	indent := "  "
 	nameIndent := " "
@@ -235,8 +235,8 @@ func (p *page) variable(e *corev1.EnvVar, c *corev1.Container, pod *corev1.Pod) 
 	}
 }
 
-// fieldOf is the value of a field that a container may be told (pkg/util/fieldpath). Those of the status are not known
-// before the container runs, and kubectl writes nothing.
+// fieldOf returns the value of a downward API field (pkg/util/fieldpath). Like kubectl, it returns "" for status
+// fields, which are unknown before the container runs.
 func fieldOf(pod *corev1.Pod, path string) string {
 	if pod == nil {
 		return ""

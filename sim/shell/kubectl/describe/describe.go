@@ -20,22 +20,24 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the output format of describers (kubectl pkg/describe/describe.go, v0.36).
+// Models the output format of kubectl's describers (kubectl pkg/describe/describe.go, v0.36).
 
-// Reader is how a describer looks things up. Objects are shared: nobody may change them.
+// Reader fetches the related objects that a description needs. The returned objects are shared and must not be
+// modified.
 type Reader interface {
 	Find(res *api.Resource, namespace, name string) (api.Object, error)
 	Search(res *api.Resource, namespace string, byLabel labels.Selector, byField fields.Selector) ([]api.Object, error)
 }
 
-// Options say how to describe.
+// Options control the output of a description.
 type Options struct {
 	Now    time.Time
-	Minor  int // kubectl's release
+	Minor  int // kubectl's minor version
 	Events bool
 }
 
-// Object describes one object. Errors are those of the Reader, where nothing can be said without what it was asked for.
+// Object returns the description of obj. It returns an error only if the Reader fails to fetch something that the
+// description requires.
 func Object(obj api.Object, from Reader, o Options) (string, error) {
 	var text bytes.Buffer
 	aligned := tabwriter.NewWriter(&text, 0, 8, 2, ' ', 0)
@@ -45,7 +47,7 @@ func Object(obj api.Object, from Reader, o Options) (string, error) {
 	return text.String(), err
 }
 
-// Template describes the pods that a workload makes, as the history of rollouts does: with tabs as they are.
+// Template describes a pod template as rollout history does, leaving tabs unexpanded.
 func Template(t *corev1.PodTemplateSpec, minor int) string {
 	var text bytes.Buffer
 	p := &page{Options: Options{Minor: minor}, out: &text}
@@ -53,28 +55,28 @@ func Template(t *corev1.PodTemplateSpec, minor int) string {
 	return text.String()
 }
 
-// page is a description being written. A tab ends a cell; the cells of lines that follow one another are aligned.
+// describer writes one description. Tabs separate cells, which are aligned across consecutive lines.
 type page struct {
 	Options
 	Reader
 	out io.Writer
 }
 
-// put writes text two spaces further right for each level.
+// printf writes formatted text, indented by two spaces per level.
 func (p *page) put(level int, format string, args ...any) {
 	fmt.Fprintf(p.out, strings.Repeat("  ", level)+format, args...)
 }
 
 func (p *page) field(level int, name string, value any) { p.put(level, "%s:\t%v\n", name, value) }
 
-// set writes a field that has a value.
+// fieldIfSet writes a field only if its value is not nil.
 func set[T any](p *page, name string, value *T) {
 	if value != nil {
 		p.field(0, name, *value)
 	}
 }
 
-// unset writes a field with its value or without.
+// fieldOrUnset writes a field's value, or <unset> if it is nil.
 func unset[T any](p *page, name string, value *T) {
 	if value == nil {
 		p.field(0, name, "<unset>")
@@ -99,7 +101,7 @@ func (p *page) since(t metav1.Time) string {
 	return duration.HumanDuration(p.Now.Sub(t.Time))
 }
 
-// multiline writes a title and lines under each other.
+// multiline writes a title followed by one value per line.
 func (p *page) multiline(title string, lines []string) {
 	if len(lines) == 0 {
 		lines = []string{"<none>"}
@@ -118,7 +120,7 @@ func (p *page) labels(title string, set map[string]string) {
 	p.multiline(title, lines)
 }
 
-// longest is how long a line with an annotation may be (maxAnnotationLen).
+// maxAnnotationLen is the maximum length of an annotation line, as in kubectl.
 const longest = 140
 
 func (p *page) annotations(title string, set map[string]string) {
@@ -142,7 +144,7 @@ func (p *page) annotations(title string, set map[string]string) {
 	p.multiline(title, lines)
 }
 
-// head writes what most objects begin with.
+// header writes the name, namespace, labels and annotations with which most descriptions begin.
 func (p *page) head(obj api.Object) {
 	p.field(0, "Name", obj.GetName())
 	if obj.GetNamespace() != "" {
@@ -162,7 +164,7 @@ func (p *page) controller(obj api.Object) {
 	}
 }
 
-// events writes those of an object.
+// events writes the events of an object.
 func (p *page) events(obj api.Object) {
 	kind := ""
 	if res := api.ResourceOf(obj); res != nil {
@@ -171,7 +173,7 @@ func (p *page) events(obj api.Object) {
 	p.eventsOf(obj, kind, obj.GetUID())
 }
 
-// eventsOf writes events that name the object in one of several ways; kind "": of any.
+// eventsOf writes the events that refer to the object by any of the given UIDs. An empty kind matches any kind.
 func (p *page) eventsOf(obj api.Object, kind string, ids ...types.UID) {
 	if !p.Events {
 		return
@@ -185,7 +187,7 @@ func (p *page) eventsOf(obj api.Object, kind string, ids ...types.UID) {
 		}
 		found, err := p.Search(api.Events, obj.GetNamespace(), nil, by.AsSelector())
 		if err != nil {
-			return // kubectl says nothing either
+			return // kubectl also omits the events silently on error
 		}
 		for _, e := range found {
 			list = append(list, e.(*corev1.Event))

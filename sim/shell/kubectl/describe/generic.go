@@ -12,7 +12,7 @@ import (
 	"ksim/sim/api"
 )
 
-// generic lists the fields of an object that has no layout of its own (genericDescriber).
+// generic lists the fields of an object that has no dedicated describer (genericDescriber).
 func (p *page) generic(obj api.Object) {
 	text, err := json.Marshal(obj)
 	content := map[string]any{}
@@ -20,7 +20,7 @@ func (p *page) generic(obj api.Object) {
 		err = kjson.UnmarshalCaseSensitivePreserveInts(text, &content)
 	}
 	if err != nil {
-		panic(err) // cannot fail: API objects have a form in JSON
+		panic(err) // cannot fail: API objects are always serializable
 	}
 	if res := api.ResourceOf(obj); res != nil && content["kind"] == nil {
 		content["apiVersion"], content["kind"] = res.GVK.GroupVersion().String(), res.GVK.Kind
@@ -58,7 +58,7 @@ func (p *page) content(level int, fields map[string]any) {
 	}
 }
 
-// title writes a field's name as words: holderIdentity is Holder Identity (smartLabelFor).
+// fieldTitle converts a field name to words, such as holderIdentity to "Holder Identity" (smartLabelFor).
 func title(name string) string {
 	if strings.IndexFunc(name, func(r rune) bool { return !unicode.IsLetter(r) && r != '-' }) >= 0 {
 		return name
@@ -69,9 +69,9 @@ func title(name string) string {
 	for i := 1; i <= len(letters); i++ {
 		switch {
 		case i < len(letters) && !unicode.IsUpper(letters[i]):
-			continue // within a word
+			continue // still inside a word
 		case i < len(letters) && unicode.IsUpper(letters[i-1]) && (i+1 == len(letters) || unicode.IsUpper(letters[i+1])):
-			continue // within an acronym
+			continue // still inside an acronym
 		}
 		word := string(letters[start:i])
 		switch upper := strings.ToUpper(word); upper {

@@ -15,7 +15,7 @@ import (
 	"ksim/sim/api"
 )
 
-// describe chooses the layout (describerMap).
+// describe dispatches to the describer for the object's type, like kubectl's describerMap.
 func (p *page) describe(obj api.Object) error {
 	switch obj := obj.(type) {
 	case *corev1.Pod:
@@ -52,7 +52,7 @@ func (p *page) describe(obj api.Object) error {
 	return nil
 }
 
-// plain chooses among the layouts of what is only data.
+// describeOther dispatches the kinds that describe does not handle, such as configuration, storage and RBAC objects.
 func (p *page) plain(obj api.Object) error {
 	switch obj := obj.(type) {
 	case *corev1.ConfigMap:

@@ -18,7 +18,7 @@ func (p *page) service(s *corev1.Service) error {
 	slices, err := p.Search(api.EndpointSlices, s.Namespace,
 		labels.SelectorFromSet(labels.Set{discoveryv1.LabelServiceName: s.Name}), nil)
 	if err != nil {
-		slices = nil // kubectl goes on without
+		slices = nil // kubectl ignores this error
 	}
 	p.head(s)
 	p.field(0, "Selector", labels.FormatLabels(s.Spec.Selector))
@@ -68,7 +68,7 @@ func (p *page) service(s *corev1.Service) error {
 	return nil
 }
 
-// some writes a list that is not empty.
+// listIfNotEmpty writes a comma-separated list field, or nothing if the list is empty.
 func (p *page) some(title string, list []string) {
 	if len(list) > 0 {
 		p.field(0, title, strings.Join(list, ","))
@@ -93,13 +93,13 @@ func (p *page) servicePort(port *corev1.ServicePort, slices []api.Object) {
 	p.field(0, "Endpoints", endpointsText(slices, port.Name))
 }
 
-// endpointsText lists the first three ready addresses behind a port, and how many more there are.
+// endpointsText formats the first three ready addresses of a port, followed by the number of remaining ones.
 func endpointsText(slices []api.Object, port string) string {
 	if len(slices) == 0 {
 		return "<none>"
 	}
 	var all []string
-	more := false // as kubectl counts: one that is not ready, after the third, makes it say "more", too
+	more := false // as in kubectl, even an unready endpoint after the third adds the "more" suffix
 	add := func(e *discoveryv1.Endpoint, number string) {
 		more = more || len(all) == 3
 		if e.Conditions.Ready == nil || *e.Conditions.Ready {

@@ -42,7 +42,7 @@ func (p *page) node(n *corev1.Node) error {
 	}
 	p.nodeStatus(n)
 	p.nodePods(n, pods)
-	p.eventsOf(n, "Node", n.UID, types.UID(n.Name)) // controllers name a Node by its UID, kubelets by its name
+	p.eventsOf(n, "Node", n.UID, types.UID(n.Name)) // controllers refer to a Node by its UID, but kubelets use its name as the UID
 	return nil
 }
 
@@ -116,7 +116,7 @@ func (p *page) nodeStatus(n *corev1.Node) {
 	}
 }
 
-// nodePods writes what the pods of a node ask for (describeNodeResource).
+// nodePods writes the resource requests and limits of the pods on a node, like kubectl's describeNodeResource.
 func (p *page) nodePods(n *corev1.Node, pods []api.Object) {
 	p.put(0, "Non-terminated Pods:\t(%d in total)\n", len(pods))
 	p.put(0, "  Namespace\tName\t\tCPU Requests\tCPU Limits\tMemory Requests\tMemory Limits\tAge\n"+
@@ -156,7 +156,7 @@ func (p *page) nodePods(n *corev1.Node, pods []api.Object) {
 	}
 }
 
-// share is a quantity and the part of what there is that it makes.
+// formatWithPercent formats the named quantity in list together with its percentage of the same resource in have.
 func share(list, have corev1.ResourceList, name corev1.ResourceName) string {
 	quantity, all := list[name], have[name]
 	percent := int64(0)
@@ -174,23 +174,24 @@ func requestsOf(r *corev1.ResourceRequirements) corev1.ResourceList { return r.R
 func limitsOf(r *corev1.ResourceRequirements) corev1.ResourceList   { return r.Limits }
 
 func add(to, more corev1.ResourceList) {
-	for name, quantity := range more { // any order: each is added to its own
+	for name, quantity := range more { // any order: each resource is summed independently
 		sum := to[name]
 		sum.Add(quantity)
 		to[name] = sum
 	}
 }
 
+// maxResources raises each quantity in to so that it is at least the corresponding one in least.
 func raise(to, least corev1.ResourceList) {
-	for name, quantity := range least { // any order: each is compared with its own
+	for name, quantity := range least { // any order: each resource is compared independently
 		if have, ok := to[name]; !ok || have.Cmp(quantity) < 0 {
 			to[name] = quantity
 		}
 	}
 }
 
-// total is what a pod asks for: its containers together, or an init container with the sidecars before it, if that is
-// more (component-helpers resource/helpers.go).
+// podResources returns a pod's effective requests or limits: the sum over its containers or, if larger, the needs of
+// any init container plus the sidecars started before it (component-helpers resource/helpers.go).
 func total(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
 	sum := corev1.ResourceList{}
 	sidecars := corev1.ResourceList{}
@@ -213,7 +214,7 @@ func total(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.Re
 	add(sum, sidecars)
 	raise(sum, first)
 	if spec.Resources != nil {
-		for name, quantity := range of(spec.Resources) { // any order: each replaces its own
+		for name, quantity := range of(spec.Resources) { // any order: each resource is overwritten independently
 			sum[name] = quantity
 		}
 	}

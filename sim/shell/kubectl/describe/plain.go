@@ -209,7 +209,8 @@ func (p *page) role(obj api.Object, rules []rbacv1.PolicyRule) {
 	}
 }
 
-// ResourceWithGroup is how kubectl names a resource in a rule: deployments.apps/scale (CombineResourceGroup).
+// ResourceWithGroup formats a resource as kubectl does in an RBAC rule, such as deployments.apps/scale (upstream:
+// CombineResourceGroup).
 func ResourceWithGroup(resource, group string) string {
 	plain, sub, _ := strings.Cut(resource, "/")
 	if group != "" {

@@ -114,7 +114,7 @@ func (p *page) podConditions(pod *corev1.Pod) {
 	}
 }
 
-// qosClass is what the API server has set, or would (pkg/util/qos).
+// qosClass returns the QoS class from the pod's status, or BestEffort if it is unset (see pkg/util/qos).
 func qosClass(pod *corev1.Pod) corev1.PodQOSClass {
 	if pod.Status.QOSClass != "" {
 		return pod.Status.QOSClass
@@ -122,7 +122,7 @@ func qosClass(pod *corev1.Pod) corev1.PodQOSClass {
 	return corev1.PodQOSBestEffort
 }
 
-// placement writes where pods may run.
+// placement writes a pod's node selectors, tolerations and topology spread constraints.
 func (p *page) placement(spec *corev1.PodSpec, indent string) {
 	p.labels(indent+"Node-Selectors", spec.NodeSelector)
 	tolerations := slices.Clone(spec.Tolerations)
@@ -173,7 +173,7 @@ func (p *page) spread(constraints []corev1.TopologySpreadConstraint, indent stri
 	p.multiline(indent+"Topology Spread Constraints", lines)
 }
 
-// template writes the pods that a workload makes.
+// podTemplate writes the Pod Template section of a workload.
 func (p *page) template(t *corev1.PodTemplateSpec) {
 	p.put(0, "Pod Template:\n")
 	if t == nil {

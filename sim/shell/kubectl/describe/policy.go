@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// networkPolicy has a form of its own (describeNetworkPolicy).
+// networkPolicy describes a NetworkPolicy, like kubectl's describeNetworkPolicy.
 func (p *page) networkPolicy(n *networkingv1.NetworkPolicy) {
 	p.field(0, "Name", n.Name)
 	p.field(0, "Namespace", n.Namespace)
@@ -52,7 +52,7 @@ func (p *page) networkPolicy(n *networkingv1.NetworkPolicy) {
 	p.put(1, "Policy Types: %s\n", orNone(strings.Join(names, ", ")))
 }
 
-// traffic is one rule: its ports, and who is at the other end.
+// policyRule writes the ports and peers of one ingress or egress rule.
 func (p *page) traffic(i int, ports []networkingv1.NetworkPolicyPort, direction, end string,
 	peers []networkingv1.NetworkPolicyPeer) {
 	if i > 0 {

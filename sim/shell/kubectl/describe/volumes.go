@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Models the sources of volumes (describeVolumes), those of cloud providers by their field's name alone.
+// Models the sources of volumes (describeVolumes); cloud provider volumes are shown only by their field name.
 
 func (p *page) volumes(list []corev1.Volume, indent string) {
 	if len(list) == 0 {
@@ -105,7 +105,7 @@ func (p *page) projections(sources []corev1.VolumeProjection) {
 	}
 }
 
-// otherVolume names the one field that is set.
+// otherVolume writes the JSON field name of a volume source that has no describer of its own.
 func (p *page) otherVolume(v *corev1.VolumeSource) {
 	fields := reflect.ValueOf(*v)
 	for i := range fields.NumField() {

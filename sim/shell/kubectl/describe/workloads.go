@@ -17,7 +17,7 @@ import (
 	"ksim/sim/api"
 )
 
-// podCounts says how the pods of a controller are (getPodStatusForController).
+// podCounts summarizes the phases of a controller's pods, like kubectl's getPodStatusForController.
 func (p *page) podCounts(owner api.Object, selector labels.Selector) (string, error) {
 	pods, err := p.Search(api.Pods, owner.GetNamespace(), selector, nil)
 	if err != nil {
@@ -36,12 +36,12 @@ func (p *page) podCounts(owner api.Object, selector labels.Selector) (string, er
 func selectorOf(s *metav1.LabelSelector) labels.Selector {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {
-		return labels.Nothing() // cannot be: the server has checked it
+		return labels.Nothing() // unreachable: the API server has validated the selector
 	}
 	return selector
 }
 
-// condition is what workloads tell of themselves.
+// condition is a status condition of a workload, independent of its API type.
 type condition struct{ kind, status, reason string }
 
 func (p *page) conditions(list []condition) {
@@ -81,11 +81,11 @@ func (p *page) deployment(d *appsv1.Deployment) error {
 	return nil
 }
 
-// replicaSets writes which of them is of the template, and which of older ones still have pods.
+// replicaSets writes a Deployment's old ReplicaSets and the new one, which matches its current template.
 func (p *page) replicaSets(d *appsv1.Deployment) error {
 	sets, err := p.Search(api.ReplicaSets, d.Namespace, selectorOf(d.Spec.Selector), nil)
 	if err != nil {
-		return nil // kubectl leaves the lines out
+		return nil // kubectl omits these lines on error
 	}
 	sets = slices.Clone(sets)
 	slices.SortStableFunc(sets, func(a, b api.Object) int {
@@ -111,7 +111,8 @@ func (p *page) replicaSets(d *appsv1.Deployment) error {
 	return nil
 }
 
-// sameTemplate compares templates but for the hash that a ReplicaSet's has (pkg/util/deployment).
+// sameTemplate reports whether two pod templates are equal, ignoring the pod-template-hash label (see
+// pkg/util/deployment).
 func sameTemplate(a, b *corev1.PodTemplateSpec) bool {
 	x, y := a.DeepCopy(), b.DeepCopy()
 	delete(x.Labels, appsv1.DefaultDeploymentUniqueLabelKey)
@@ -263,7 +264,7 @@ func (p *page) job(j *batchv1.Job) {
 	p.events(j)
 }
 
-// indexes cuts a long list at the first comma after fifty characters.
+// truncateIndexes truncates a long list of indexes at the first comma after 50 characters.
 func indexes(text string) string {
 	const soft = 50
 	if len(text) > soft {

@@ -13,8 +13,8 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// Custom explains a custom resource by the schema of its definition, or the field that path leads to. What every object
-// has is explained as elsewhere. Errors: there is no such field.
+// Custom explains a custom resource, or its field at path, using the CRD's schema. The fields apiVersion, kind and
+// metadata are explained as for built-in types. It returns an error if the field does not exist.
 func (e *Explanation) Custom(root *crd.Schema, path []string) error {
 	w := e.To
 	common := &metav1.PartialObjectMetadata{}
@@ -49,7 +49,8 @@ func (e *Explanation) Custom(root *crd.Schema, path []string) error {
 	return nil
 }
 
-// withCommon adds to a schema the fields that every object has, which the server describes.
+// withCommonFields returns a copy of the schema with apiVersion, kind and metadata added, as the API server publishes
+// it.
 func withCommon(root *crd.Schema) *crd.Schema {
 	full := *root
 	full.Properties = maps.Clone(root.Properties)
@@ -58,13 +59,13 @@ func withCommon(root *crd.Schema) *crd.Schema {
 	}
 	docs := docOf(reflect.TypeFor[metav1.PartialObjectMetadata]())
 	common := map[string]string{"apiVersion": "string", "kind": "string", "metadata": "ObjectMeta"}
-	for name, kind := range common { // any order: fills a map
+	for name, kind := range common { // any order: each iteration sets a different map key
 		full.Properties[name] = &crd.Schema{Type: kind, Description: docs[name]}
 	}
 	return &full
 }
 
-// itemOf is the schema of what a list or map holds.
+// elementSchema returns the schema of the innermost elements of a list or map, or s itself for any other type.
 func itemOf(s *crd.Schema) *crd.Schema {
 	for {
 		switch {

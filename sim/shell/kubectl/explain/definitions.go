@@ -11,28 +11,28 @@ import (
 )
 
 // Models the content of the API server's OpenAPI definitions, apart from the documentation of the types
-// (pkg/generated/openapi/zz_generated.openapi.go, v1.37): required fields, and the values that a field takes.
-// tools/upstream derives them from the comments of k8s.io/api.
+// (pkg/generated/openapi/zz_generated.openapi.go, v1.37): required fields and enum values. tools/upstream derives them
+// from the comments in k8s.io/api.
 
 //go:embed definitions.json
 var written []byte
 
-// definition is what the API server knows of a structure of k8s.io/api.
+// definition is the OpenAPI metadata of one struct type in k8s.io/api.
 type definition struct {
 	Required []string           `json:"required"`
 	Allowed  map[string]allowed `json:"allowed"`
 }
 
-// allowed are the values that a field takes, and what its description ends with because of that.
+// enumInfo holds a field's allowed values and the text about them that is appended to its description.
 type allowed struct {
 	Values []string `json:"values"`
 	Means  string   `json:"means"`
 }
 
-// Definitions are all that there are, by the types' names in package and Go.
+// Definitions holds the OpenAPI metadata of all API types, keyed by package path and Go type name.
 type Definitions map[string]definition
 
-// ReadDefinitions reads them. Callers keep the result.
+// ReadDefinitions parses the embedded definitions. Callers should cache the result.
 func ReadDefinitions() Definitions {
 	var all Definitions
 	err := json.Unmarshal(written, &all)
@@ -40,16 +40,17 @@ func ReadDefinitions() Definitions {
 	return all
 }
 
-// of returns the definition of a type.
+// lookup returns the definition of t. known is false if t is not from k8s.io/api.
 func (d Definitions) of(t reflect.Type) (def definition, known bool) {
 	path, ours := strings.CutPrefix(t.PkgPath(), "k8s.io/api/")
 	return d["k8sio_api_"+strings.ReplaceAll(path, "/", "_")+"_"+t.Name()], ours
 }
 
-// enumsFrom is the first minor release whose API server tells which values fields take (OpenAPIEnums, beta).
+// firstMinorWithEnums is the first minor release whose API server publishes enum values (OpenAPIEnums, beta).
 const enumsFrom = 24
 
-// Fields returns a structure's fields by name, with what the API server of a minor release says of them.
+// Fields returns the fields of struct type t, sorted by name and documented as by an API server of the given minor
+// release.
 func (d Definitions) Fields(t reflect.Type, minor int) []Field {
 	list, docs := fieldsOf(t), docOf(t)
 	def, known := d.of(t)
@@ -67,5 +68,5 @@ func (d Definitions) Fields(t reflect.Type, minor int) []Field {
 	return list
 }
 
-// Description returns what a type is for.
+// Description returns the API documentation of type t.
 func Description(t reflect.Type) string { return docOf(t)[""] }

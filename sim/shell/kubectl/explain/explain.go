@@ -1,7 +1,7 @@
-// Package explain writes what the API says of its own types, as `kubectl explain` does.
+// Package explain prints the documentation of API types, like `kubectl explain`.
 //
-// It models the layout of kubectl's plain text (pkg/explain/v2, v0.36) over the documentation that the types of
-// k8s.io/api carry, and what the API server knows of them besides.
+// It models kubectl's plain-text layout (pkg/explain/v2, v0.36). The content comes from the documentation in the
+// k8s.io/api types and from the API server's OpenAPI definitions.
 //
 // Start reading at Explanation.Field.
 package explain
@@ -17,18 +17,18 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// documented are API types: they know what their fields mean.
+// documented is implemented by API types that carry documentation for their fields.
 type documented interface{ SwaggerDoc() map[string]string }
 
-// Explanation is one execution of kubectl explain.
+// Explanation holds the options of one kubectl explain invocation.
 type Explanation struct {
 	To        io.Writer
 	GVK       schema.GroupVersionKind
-	Recursive bool // list the fields below, without what they mean
-	Minor     int  // of the API server
+	Recursive bool // list nested fields recursively, without descriptions
+	Minor     int  // the API server's minor version
 }
 
-// Field explains a type, or the field that path leads to. Errors: there is no such field.
+// Field explains the type of object, or its field at path. It returns an error if the field does not exist.
 func (e *Explanation) Field(object any, path []string) error {
 	w, all := e.To, ReadDefinitions()
 	writeHead(w, e.GVK)
@@ -62,7 +62,7 @@ func (e *Explanation) Field(object any, path []string) error {
 	return nil
 }
 
-// writeField writes which field is explained, and the values that it takes.
+// writeField writes the FIELD header and the field's enum values.
 func writeField(w io.Writer, name, kind string, values []string) {
 	fmt.Fprintf(w, "FIELD: %s <%s>\n", name, kind)
 	if len(values) > 0 {
@@ -71,7 +71,7 @@ func writeField(w io.Writer, name, kind string, values []string) {
 	fmt.Fprint(w, "\n\n")
 }
 
-// writeLine writes a field in a list of Fields, with the first values that it takes.
+// writeLine writes one entry of the FIELDS list, with the field's first few enum values.
 func writeLine(w io.Writer, level int, f Field, kind string) {
 	const shown = 4
 	required := ""
@@ -93,18 +93,18 @@ func writeHead(w io.Writer, gvk schema.GroupVersionKind) {
 	fmt.Fprintf(w, "KIND:       %s\nVERSION:    %s\n\n", gvk.Kind, gvk.Version)
 }
 
-// Field is one of a type's fields.
+// Field describes one field of an API type.
 type Field struct {
-	Name        string // in JSON
+	Name        string // the field's JSON name
 	Type        reflect.Type
 	Tag         reflect.StructTag
-	In          reflect.Type // the struct that declares it
+	In          reflect.Type // the struct type that declares the field
 	Description string
 	Required    bool
-	Values      []string // that it takes; none: any
+	Values      []string // the allowed values; empty if the field is not an enum
 }
 
-// element is what a list or map is of, or what a pointer leads to.
+// elementType strips pointers, slices and maps from t and returns the element type.
 func element(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8 ||
 		t.Kind() == reflect.Map {
@@ -113,7 +113,8 @@ func element(t reflect.Type) reflect.Type {
 	return t
 }
 
-// fieldsOf lists a structure's fields by name; none: it is written as a single value.
+// fieldsOf returns the fields of struct type t, sorted by name. It returns nil for a type that is serialized as a
+// scalar.
 func fieldsOf(t reflect.Type) []Field {
 	if t.Kind() != reflect.Struct || simple(t) != "" {
 		return nil
@@ -135,7 +136,8 @@ func fieldsOf(t reflect.Type) []Field {
 	return list
 }
 
-// simple names structures that JSON has as one value.
+// scalarTypeName returns the type name to show for a struct that is serialized as a single JSON value, or "" for any
+// other type.
 func simple(t reflect.Type) string {
 	switch t.Name() {
 	case "Time", "MicroTime", "Duration":
@@ -170,7 +172,8 @@ func typeName(t reflect.Type) string {
 	return "integer"
 }
 
-// docOf is the documentation of a structure: by field, "" for itself. Fields of embedded structures are among them.
+// docOf returns the documentation of a struct type by field name, including the fields of embedded structs. The key ""
+// documents the type itself.
 func docOf(t reflect.Type) map[string]string {
 	if t.Kind() != reflect.Struct {
 		return nil
@@ -178,14 +181,14 @@ func docOf(t reflect.Type) map[string]string {
 	docs := map[string]string{}
 	for i := range t.NumField() {
 		if f := t.Field(i); f.Anonymous {
-			for name, text := range docOf(element(f.Type)) { // any order: fills a map
+			for name, text := range docOf(element(f.Type)) { // any order: each iteration sets a different map key
 				docs[name] = text
 			}
 		}
 	}
 	delete(docs, "")
 	if d, ok := reflect.Zero(t).Interface().(documented); ok {
-		for name, text := range d.SwaggerDoc() { // any order: fills a map
+		for name, text := range d.SwaggerDoc() { // any order: each iteration sets a different map key
 			docs[name] = text
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // Models -o custom-columns (kubectl pkg/cmd/get/customcolumn.go, v0.36).
 
-// Relaxed makes a JSONPath template of a path that may lack its braces and its first dot.
+// RelaxedJSONPath converts a path, which may omit the braces and the leading dot, to a JSONPath template.
 func Relaxed(path string) (string, error) {
 	if path == "" {
 		return "", nil
@@ -30,7 +30,7 @@ func Relaxed(path string) (string, error) {
 	return "{." + found[1] + found[2] + "}", nil
 }
 
-// columnPrinter prints a column for each path.
+// columnPrinter implements -o custom-columns, with one column per JSONPath expression.
 type columnPrinter struct {
 	headers   []string
 	paths     []*jsonpath.JSONPath
@@ -62,7 +62,7 @@ func (f *Format) columns(name, spec string) (Printer, error) {
 	return p, nil
 }
 
-// fromFile reads a line of headers and one of paths.
+// parseTemplateFile parses a custom-columns file: one line of headers followed by one line of paths.
 func (p *columnPrinter) fromFile(text string) error {
 	const want = "Expected format is one line of space separated headers, one line of space separated column specs."
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")

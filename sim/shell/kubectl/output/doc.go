@@ -1,7 +1,7 @@
-// Package output writes objects in the formats of kubectl's -o: YAML, JSON, names, templates, columns of one's own.
+// Package output prints objects in the formats of kubectl's -o flag: YAML, JSON, names, templates and custom columns.
 //
-// It models the printers of kubectl and sorts as --sort-by does, with the printers of k8s.io/cli-runtime where they
-// know neither clocks nor the host's files. It leaves out the tables that API servers make: see package table.
+// It reimplements the printers of kubectl and k8s.io/cli-runtime, and the sorting of --sort-by. It prints the tables
+// that API servers return but does not build them; see package table for that.
 //
 // Start reading at Format.Printer.
 package output

@@ -10,8 +10,8 @@ import (
 	template "github.com/DataDog/datadog-agent/pkg/template/text"
 )
 
-// Limits of what a template may do: a real kubectl would go on until it is ended, or until its memory is used up.
-// chosen: far above what templates need.
+// Limits on template execution. The real kubectl would run until it is killed or runs out of memory. A heuristic: the
+// values are far above what templates need.
 const (
 	mostRounds = 1_000_000
 	mostOutput = 64 << 20
@@ -19,7 +19,7 @@ const (
 
 var errEndless = errors.New("ended after more than 1000000 rounds or 64 MiB of output")
 
-// execute fills in a template, with every round of its loops and every template that it calls counted.
+// executeTemplate runs a Go template, counting every loop iteration and template call against maxIterations.
 func execute(text string, allowMissingKeys bool, data any, to io.Writer) error {
 	t, err := parsed(text)
 	if err != nil {
@@ -37,7 +37,7 @@ func execute(text string, allowMissingKeys bool, data any, to io.Writer) error {
 	return t.Execute(&limited{to: to}, data)
 }
 
-// parsed reads a template with kubectl's functions.
+// parseTemplate parses a Go template with kubectl's template functions.
 func parsed(text string) (*template.Template, error) {
 	rounds := 0
 	return template.New("output").Funcs(writers()).Funcs(template.FuncMap{
@@ -59,8 +59,8 @@ func parsed(text string) (*template.Template, error) {
 	}).Parse(text)
 }
 
-// writers are the functions of templates that make texts, which two templates that call one another could double with
-// each call. They fail once they have made too much.
+// limitedStringFuncs returns versions of the string-producing template functions that fail after maxOutputBytes.
+// Without the limit, recursive templates could double a string on each call.
 func writers() template.FuncMap {
 	made := 0
 	measured := func(write func(args ...any) string) func(args ...any) (string, error) {
@@ -87,7 +87,7 @@ func writers() template.FuncMap {
 	}
 }
 
-// count has each loop below a node count its rounds.
+// instrumentLoops makes every range loop under node count its iterations.
 func count(node parse.Node) {
 	switch node := node.(type) {
 	case *parse.ListNode:
@@ -109,16 +109,16 @@ func count(node parse.Node) {
 	}
 }
 
-// prepend puts a call of round in front of a list.
+// prependCounter inserts a call to the iteration counter, the template function "round", at the start of list.
 func prepend(list *parse.ListNode) {
 	trees, err := parse.Parse("round", "{{round}}", "", "", map[string]any{"round": 0})
 	if err != nil || list == nil {
-		return // cannot fail: it is a template
+		return // parsing cannot fail: the template is a valid constant
 	}
 	list.Nodes = append([]parse.Node{trees["round"].Root.Nodes[0]}, list.Nodes...)
 }
 
-// limited is an output that ends after mostOutput bytes.
+// limitedWriter is an io.Writer that fails after maxOutputBytes.
 type limited struct {
 	to      io.Writer
 	written int
@@ -133,7 +133,8 @@ func (l *limited) Write(b []byte) (int, error) {
 	return l.to.Write(b)
 }
 
-// exists reports whether an object has what stands at a path of keys and indexes, as kubectl's function of that name.
+// exists reports whether item has a value at the given path of keys and indexes, like kubectl's template function of
+// the same name.
 func exists(item any, path ...any) bool {
 	for _, key := range path {
 		switch at := item.(type) {

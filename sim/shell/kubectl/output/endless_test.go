@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// A template that would go on for ever, or double a text with each call, fails instead.
+// A template that would loop forever, or double a string on each call, fails with an error.
 func TestTemplatesEnd(t *testing.T) {
 	for _, text := range []string{
 		`{{range 1000000000000}}{{end}}`,

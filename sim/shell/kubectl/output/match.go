@@ -8,7 +8,8 @@ import (
 
 // Models the conditions of kubectl wait --for=jsonpath (pkg/cmd/wait/json.go, v0.36).
 
-// Matcher returns what tells whether an object has a value at a path; "" wants any value.
+// Matcher returns a function that reports whether an object has the wanted value at a JSONPath. An empty wanted matches
+// any value.
 func Matcher(path, wanted string) (func(obj map[string]any) (bool, error), error) {
 	expression, err := Relaxed(path)
 	if err != nil {

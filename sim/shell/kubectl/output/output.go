@@ -9,23 +9,23 @@ import (
 // Models the output formats of -o and --template (cli-runtime pkg/genericclioptions, kubectl pkg/cmd/get/get_flags.go,
 // v0.36).
 
-// Format is what a command was told of its output.
+// Format holds the output flags of a kubectl command.
 type Format struct {
-	Name              string // -o
-	Template          string // --template
+	Name              string // the value of -o
+	Template          string // the value of --template
 	AllowMissingKeys  bool
 	ShowManagedFields bool
 	NoHeaders         bool
-	Get               bool   // kubectl get: also wide and custom columns
-	Minor             int    // kubectl's own release
-	Operation         string // said after a name: "created"
+	Get               bool   // the command is kubectl get, which also supports wide and custom-columns
+	Minor             int    // kubectl's minor version
+	Operation         string // the word printed after an object's name, such as "created"
 	Read              func(path string) ([]byte, error)
 }
 
-// IsTable reports whether people are to read it.
+// IsTable reports whether the format is the default or wide human-readable output.
 func (f *Format) IsTable() bool { return f.Name == "" && f.Template == "" || f.Name == "wide" && f.Get }
 
-// Names lists the formats that there are.
+// Names returns the names of the supported output formats, sorted.
 func (f *Format) Names() []string {
 	names := []string{"go-template", "go-template-file", "json", "jsonpath", "jsonpath-as-json", "jsonpath-file", "name",
 		"template", "templatefile", "yaml"}
@@ -39,7 +39,7 @@ func (f *Format) Names() []string {
 	return names
 }
 
-// Printer returns what prints in that format. Errors: there is no such format, or its template is wrong.
+// Printer returns a printer for the format. It returns an error if the format is unknown or its template is invalid.
 func (f *Format) Printer() (Printer, error) {
 	name := f.Name
 	if name == "" && f.Template != "" {

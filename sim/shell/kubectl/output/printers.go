@@ -21,23 +21,23 @@ import (
 
 // Models how kubectl prints objects (cli-runtime pkg/printers, v0.36).
 
-// That package itself is not used: it needs a terminal and text/template, which would keep ksim out of browsers and
-// make it a fifth larger.
+// ksim does not import cli-runtime's printers package: its dependencies on a terminal and on text/template would
+// prevent ksim from running in browsers and make the binary 20% larger.
 
-// Printer prints objects, watch events among them, one after the other.
+// Printer prints a sequence of objects or watch events.
 type Printer interface {
 	PrintObj(obj runtime.Object, w io.Writer) error
 }
 
-// Tabs aligns the cells of a table, which end with tabs. It keeps the widths of its columns when it is flushed.
+// NewTabWriter returns a writer that aligns tab-terminated table cells. It remembers column widths across flushes.
 func Tabs(w io.Writer) *tabwriter.Writer {
 	return tabwriter.NewWriter(w, 6, 4, 3, ' ', tabwriter.RememberWidths)
 }
 
-// whole prints all that an object consists of.
+// objectPrinter prints complete objects as JSON, YAML or KYAML.
 type whole struct {
 	encode  func(obj runtime.Object, w io.Writer) error
-	managed bool // managedFields as well
+	managed bool // include managedFields in the output
 }
 
 // PrintObj implements Printer.
@@ -72,7 +72,7 @@ func writeJSON(obj runtime.Object, w io.Writer) error {
 	return encoder.Encode(obj)
 }
 
-// writeYAML returns a function that writes a document for each object.
+// writeYAML returns a function that writes each object as a separate YAML document.
 func writeYAML() func(obj runtime.Object, w io.Writer) error {
 	separator := ""
 	return func(obj runtime.Object, w io.Writer) error {
@@ -88,7 +88,7 @@ func writeYAML() func(obj runtime.Object, w io.Writer) error {
 
 func writeKYAML(obj runtime.Object, w io.Writer) error { return (&kyaml.Encoder{}).FromObject(obj, w) }
 
-// names prints type/name and what was done to the object; "": nothing.
+// namePrinter prints type/name, followed by the operation (such as "created") if one is set.
 type names struct{ done string }
 
 // PrintObj implements Printer.
@@ -112,7 +112,7 @@ func (p *names) PrintObj(obj runtime.Object, w io.Writer) error {
 	return err
 }
 
-// content returns an object as templates and paths see it.
+// toUnstructured converts an object to the map that templates and JSONPath expressions operate on.
 func content(obj runtime.Object) (map[string]any, error) {
 	if plain, ok := obj.(runtime.Unstructured); ok {
 		return plain.UnstructuredContent(), nil
@@ -125,7 +125,7 @@ func content(obj runtime.Object) (map[string]any, error) {
 	return fields, utiljson.Unmarshal(text, &fields)
 }
 
-// pathPrinter prints what a JSONPath template makes of an object.
+// pathPrinter prints objects using a JSONPath template.
 type pathPrinter struct {
 	*jsonpath.JSONPath
 	text string
@@ -150,7 +150,7 @@ func (p *pathPrinter) PrintObj(obj runtime.Object, w io.Writer) error {
 	return nil
 }
 
-// templatePrinter prints what a Go template makes of an object.
+// templatePrinter prints objects using a Go template.
 type templatePrinter struct {
 	text             string
 	allowMissingKeys bool

@@ -10,10 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// Models --sort-by (kubectl pkg/cmd/get/sorter.go, v0.36). Leaves out: an order of lists and structures.
+// Models --sort-by (kubectl pkg/cmd/get/sorter.go, v0.36). Leaves out: sorting by fields that are lists or objects.
 
-// Order returns in which order objects come when they are sorted by a field, by their indices. Equals keep theirs,
-// where kubectl leaves it to chance. Errors: the path is wrong, none of the objects has the field, or it has no order.
+// SortOrder returns the indexes of objects sorted by the field at path. The sort is stable, unlike kubectl's. It
+// returns an error if the path is invalid, no object has the field, or the field's type is not sortable.
 func Order(objects []map[string]any, path string) ([]int, error) {
 	template, err := Relaxed(path)
 	if err != nil {
@@ -51,7 +51,7 @@ func Order(objects []map[string]any, path string) ([]int, error) {
 	return order, wrong
 }
 
-// compare orders two fields; what has none comes first.
+// compare orders two field values. A missing value sorts first.
 func compare(a, b reflect.Value) (int, error) {
 	for a.IsValid() && a.Kind() == reflect.Interface {
 		a = a.Elem()
@@ -83,7 +83,7 @@ func boolInt(b bool) int {
 	return 0
 }
 
-// compareTexts orders quantities by what they are worth.
+// compareStrings compares two strings numerically if both are resource quantities, and lexically otherwise.
 func compareTexts(a, b string) int {
 	x, errX := resource.ParseQuantity(a)
 	y, errY := resource.ParseQuantity(b)

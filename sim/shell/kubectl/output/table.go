@@ -15,19 +15,20 @@ import (
 
 // Models how kubectl prints the tables that API servers send (cli-runtime pkg/printers/tableprinter.go, v0.36).
 
-// Table prints tables of one kind, the headers only once. Its fields are what kubectl get was told.
+// Table prints server-side tables of one kind, with the headers only once. Its exported fields correspond to flags of
+// kubectl get.
 type Table struct {
-	Kind          schema.GroupKind // stands before each name, if WithKind is set
+	Kind          schema.GroupKind // prefixed to each name if WithKind is set
 	WithKind      bool
 	WithNamespace bool
 	NoHeaders     bool
 	Wide          bool
 	ShowLabels    bool
-	Labels        []string // each has a column
+	Labels        []string // label keys to show as extra columns
 	headed        bool
 }
 
-// PrintObj implements Printer. obj is a *metav1.Table, or a watch event with one.
+// PrintObj implements Printer. obj is a *metav1.Table, or a watch event that contains one.
 func (t *Table) PrintObj(obj runtime.Object, w io.Writer) error {
 	event := ""
 	if e, isEvent := obj.(*metav1.WatchEvent); isEvent {
@@ -48,7 +49,7 @@ func (t *Table) PrintObj(obj runtime.Object, w io.Writer) error {
 
 func (t *Table) line(w io.Writer, cells []string) { fmt.Fprintln(w, strings.Join(cells, "\t")) }
 
-// shows reports whether a column is among those that were asked for.
+// showsColumn reports whether a column is printed. Low-priority columns appear only with -o wide.
 func (t *Table) shows(c *metav1.TableColumnDefinition) bool { return t.Wide || c.Priority == 0 }
 
 func (t *Table) headers(columns []metav1.TableColumnDefinition, events bool) (cells []string) {
@@ -108,7 +109,7 @@ func (t *Table) row(w io.Writer, columns []metav1.TableColumnDefinition, row *me
 	return nil
 }
 
-// inCell cuts a text at the end of its first line, and makes what a terminal would obey visible.
+// sanitizeCell truncates text after its first line and escapes terminal control characters.
 func inCell(text string) string {
 	if end := strings.IndexAny(text, "\f\n\r"); end >= 0 {
 		return visible.Replace(text[:end]) + "..."

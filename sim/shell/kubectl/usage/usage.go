@@ -1,4 +1,4 @@
-// Package usage knows what kubectl says of its command line: the help of every command, and the flags that it has.
+// Package usage describes kubectl's command line: its commands, their flags and their help texts.
 package usage
 
 import (
@@ -9,41 +9,41 @@ import (
 	"strings"
 )
 
-// Models the tree of commands of kubectl (pkg/cmd/cmd.go, v0.36), which tools/upstream writes from its own library.
-// Leaves out: how older releases put it.
+// Models the tree of commands of kubectl (pkg/cmd/cmd.go, v0.36), which tools/upstream generates from the kubectl
+// library. Leaves out: the wording of older releases.
 
 var (
-	// tree has a line for each command, and an indented one for each of its flags.
+	// commandTree has one line per command, followed by an indented line for each of its flags.
 	//go:embed commands.txt
 	tree string
-	// help has the help of each command.
+	// helpJSON maps each command to its help text.
 	//go:embed help.json
 	help []byte
-	// later has the flags that later releases have added, each after its minor release and a tab.
+	// addedFlags lists the flags added by later releases. Each line holds the minor version, a tab and the flag.
 	//go:embed later.txt
 	later string
 )
 
-// Command is a command of kubectl.
+// Command is a kubectl command or subcommand.
 type Command struct {
-	Path    string // "kubectl create secret"
+	Path    string // the full command name, such as "kubectl create secret"
 	Aliases []string
-	flags   string // a line for each
+	flags   string // the command's flags in the format of commandTree, one per line
 }
 
-// Flag is one of a command's own flags; those that every command has are the root's.
+// Flag is a flag defined by a command. Global flags belong to the root command.
 type Flag struct {
 	Name    string
-	Short   string // the one letter that stands for it
-	Type    string // as pflag calls it: "stringArray"
+	Short   string // the one-letter shorthand, if any
+	Type    string // the pflag type name, such as "stringArray"
 	Default string
-	Bare    string // the value that it has when none is given
+	Bare    string // the value used when the flag is given without one
 }
 
-// Commands are all commands of kubectl.
+// Commands is the list of all kubectl commands, starting with the root.
 type Commands []Command
 
-// Read returns them.
+// LoadCommands parses the embedded command tree.
 func Read() Commands {
 	var all Commands
 	for text := tree; text != ""; {
@@ -67,7 +67,8 @@ func (c *Command) Flags() (all []Flag) {
 	return all
 }
 
-// Gains reports whether a later release, up to a minor, has given the command or all commands a flag.
+// GainsFlag reports whether a later release, up to the given minor version, added the flag to this command or as a
+// global flag.
 func (c *Command) Gains(flag string, minor int) bool {
 	for line := range strings.Lines(later) {
 		came, name, _ := strings.Cut(strings.TrimSpace(line), "\t")
@@ -82,15 +83,15 @@ func (c *Command) Gains(flag string, minor int) bool {
 func (c *Command) Help() string {
 	var texts map[string]string
 	if err := json.Unmarshal(help, &texts); err != nil {
-		panic(err) // cannot fail: it was written from such a map
+		panic(err) // cannot fail: help.json was generated from a map of this type
 	}
 	return texts[c.Path]
 }
 
-// Root is kubectl itself.
+// Root returns the top-level kubectl command.
 func (all Commands) Root() *Command { return &all[0] }
 
-// Below returns the command right below another one that a word names; nil if there is none.
+// Subcommand returns the direct subcommand of parent with the given name or alias, or nil.
 func (all Commands) Below(parent *Command, word string) *Command {
 	i := slices.IndexFunc(all, func(c Command) bool {
 		above, name := c.split()
@@ -102,7 +103,7 @@ func (all Commands) Below(parent *Command, word string) *Command {
 	return &all[i]
 }
 
-// Subcommands returns the names of the commands right below another one.
+// Subcommands returns the names of the direct subcommands of parent.
 func (all Commands) Subcommands(parent *Command) []string {
 	var names []string
 	for _, c := range all {
@@ -113,7 +114,8 @@ func (all Commands) Subcommands(parent *Command) []string {
 	return names
 }
 
-// Find returns the command that arguments name, and the arguments without its words (cobra's Command.Find).
+// Find returns the command that args select, and the arguments that remain after removing the command's name, like
+// cobra's Command.Find.
 func (all Commands) Find(args []string) (command *Command, rest []string) {
 	command, rest = all.Root(), slices.Clone(args)
 	for {
@@ -129,7 +131,7 @@ func (all Commands) Find(args []string) (command *Command, rest []string) {
 	}
 }
 
-// Word finds the first argument of a command that is neither a flag nor the value of one; -1 if there is none.
+// FirstOperand returns the index of the first argument that is neither a flag nor a flag's value, or -1.
 func (all Commands) Word(command *Command, args []string) int {
 	for i := 0; i < len(args); i++ {
 		if !strings.HasPrefix(args[i], "-") {
@@ -139,7 +141,7 @@ func (all Commands) Word(command *Command, args []string) int {
 			return -1
 		}
 		name, _, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
-		if !strings.HasPrefix(args[i], "--") && len(name) > 1 { // -ojson
+		if !strings.HasPrefix(args[i], "--") && len(name) > 1 { // a shorthand with an attached value, such as -ojson
 			continue
 		}
 		flag := command.Flag(name)
@@ -153,13 +155,13 @@ func (all Commands) Word(command *Command, args []string) int {
 	return -1
 }
 
-// split parts the path into that of the command above and the name.
+// split returns the path of the parent command and the command's own name.
 func (c *Command) split() (parent, name string) {
 	i := strings.LastIndex(c.Path, " ")
 	return c.Path[:max(i, 0)], c.Path[i+1:]
 }
 
-// Flag returns a flag of the command by its name, or by the one letter that stands for it; nil if it has none.
+// Flag returns the command's flag with the given name or shorthand, or nil.
 func (c *Command) Flag(name string) *Flag {
 	flags := c.Flags()
 	i := slices.IndexFunc(flags, func(f Flag) bool { return f.Name == name || f.Short != "" && f.Short == name })

@@ -10,14 +10,15 @@ import (
 	"k8s.io/kubelet/config/v1beta1"
 )
 
-// kept are the packages whose types ksim has anyway, with the names that it imports them by.
+// kept maps the packages that ksim already imports to their import names. Their types are referenced rather than
+// copied.
 var kept = map[string]string{
 	"k8s.io/api/core/v1":                   "corev1",
 	"k8s.io/apimachinery/pkg/apis/meta/v1": "metav1",
 	"k8s.io/apimachinery/pkg/api/resource": "resource",
 }
 
-// special are types that read JSON in a way of their own.
+// special maps types with custom JSON decoding to the types that replace them in the generated code.
 var special = map[string]string{"TimeOrMetaDuration": "TimeOrMetaDuration", "QuantityValue": "resource.Quantity"}
 
 var (
@@ -25,7 +26,7 @@ var (
 	known = map[reflect.Type]bool{}
 )
 
-// readKubelet returns the types of the kubelet's configuration file as Go code without a header.
+// readKubelet returns Go source for the types of the kubelet's configuration file, without the generated-code header.
 func readKubelet() string {
 	out := &strings.Builder{}
 	fmt.Fprintln(out, "package v1beta1")
@@ -54,7 +55,7 @@ func readKubelet() string {
 	return out.String()
 }
 
-// name returns how a type is written, and queues its declaration unless ksim has the type already.
+// name returns the Go expression for a type, and queues its declaration unless ksim already has the type.
 func name(t reflect.Type) string {
 	if t.Name() == "" || t.PkgPath() == "" {
 		return form(t)
@@ -72,7 +73,7 @@ func name(t reflect.Type) string {
 	return t.Name()
 }
 
-// form returns what a type is made of.
+// form returns the Go expression for a type's underlying pointer, slice, map or basic type.
 func form(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Pointer:

@@ -1,7 +1,7 @@
 //go:build ignore
 
-// Command api imports the libraries of one Kubernetes release, and prints its kinds, fields and gates as JSON. The
-// command upstream compiles it in a separate module, so neither ksim nor upstream depends on these libraries.
+// Command api imports the libraries of one Kubernetes release and prints its kinds, fields and feature gates as JSON.
+// The upstream command compiles it in a separate module, so neither ksim nor upstream depends on these libraries.
 package main
 
 import (
@@ -19,7 +19,8 @@ import (
 	"k8s.io/kubelet/config/v1beta1"
 )
 
-// facts has what the release offers, by name, each with a detail or "". known.txt has examples.
+// facts maps the name of each kind, field and feature gate in the release to an optional detail. See known.txt for
+// examples.
 var facts = map[string]string{}
 
 func main() {
@@ -43,7 +44,7 @@ func main() {
 	}
 }
 
-// readKinds notes every kind that is an object of its own, and the fields of those in stable versions.
+// readKinds records every kind that has object metadata, and the fields of the kinds in stable API versions.
 func readKinds() {
 	seen := map[reflect.Type]bool{}
 	for gvk, t := range scheme.Scheme.AllKnownTypes() {
@@ -57,7 +58,7 @@ func readKinds() {
 	}
 }
 
-// lifecycle says when a kind is deprecated and removed, and what replaces it.
+// lifecycle describes when a kind is deprecated and removed, and which API version replaces it.
 func lifecycle(object any) string {
 	var said []string
 	if o, ok := object.(interface{ APILifecycleDeprecated() (int, int) }); ok {
@@ -76,7 +77,7 @@ func lifecycle(object any) string {
 	return strings.Join(said, ", ")
 }
 
-// readFields notes the fields of a structure, and of all structures below it.
+// readFields records the JSON fields of a struct and of all structs nested in it.
 func readFields(sort string, t reflect.Type, seen map[reflect.Type]bool) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		t = t.Elem()

@@ -1,7 +1,7 @@
 //go:build ignore
 
-// Command kubectl prints the commands, flags and help texts of kubectl as JSON, in the form that package usage reads.
-// The command upstream compiles it, as it does the command api.
+// Command kubectl prints kubectl's commands, flags and help texts as JSON, in the format that package usage reads. Like
+// the api reader, it is compiled and run by the upstream command.
 package main
 
 import (
@@ -22,7 +22,7 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	// Defaults are found in the environment and the home directory.
+	// Flag defaults depend on the environment and the home directory, so pin both.
 	for _, name := range []string{"KUBECONFIG", "KUBECACHEDIR", "KUBECTL_KUBERC", "COLUMNS"} {
 		os.Unsetenv(name)
 	}
@@ -58,7 +58,7 @@ func collect(c *cobra.Command, out, tree *bytes.Buffer, help map[string]string) 
 	if err := c.Help(); err != nil {
 		log.Fatal(err)
 	}
-	if out.Len() == 0 { // kubectl options
+	if out.Len() == 0 { // "kubectl options" has a usage text but no help text
 		if err := c.Usage(); err != nil {
 			log.Fatal(err)
 		}

@@ -1,8 +1,8 @@
-// Package v1beta1 has the types of the kubelet's configuration file, group kubelet.config.k8s.io.
+// Package v1beta1 defines the types of the kubelet's configuration file, in the API group kubelet.config.k8s.io.
 //
-// It leaves out defaults, and the scheme that would register the types. The file of k8s.io/kubelet itself would bring a
-// metrics and a tracing library, which take long to compile.
+// It leaves out defaulting and scheme registration. Importing the types from k8s.io/kubelet would pull in metrics and
+// tracing libraries, which are slow to compile.
 //
-// Its fields, their names in YAML and their types are those of that library: tools/upstream writes types.go from it.
-// Start reading at KubeletConfiguration.
+// The fields, their YAML names and their types match that module, from which tools/upstream generates types.go. Start
+// reading at KubeletConfiguration.
 package v1beta1
